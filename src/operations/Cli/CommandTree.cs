@@ -39,6 +39,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         new("topic", "list, describe, create, alter, empty and delete topics", TopicCommands.Create),
         new("produce", "write records to a topic", ProduceCommand.Create),
         new("consume", "read the records of a topic, without a group", ConsumeCommand.Create),
+        new("key", "read the records of one key, and append if it has the expected version", KeyCommands.Create),
         new("log", "show what is in the files of a partition", LogCommand.Create),
         new("group", "see the lag of consumer groups, and reset their offsets", GroupCommands.Create),
         new("transaction", "see what producers write together, and end what hangs", TransactionCommands.Create),

@@ -8,6 +8,12 @@ internal static class ErrorText
 {
     public static string Of(ClientException error)
     {
+        const string appendLimit = $"the producer's {nameof(ProducerOptions.MaxRequestBytes)}";
+        if (error.Code == ErrorCode.MessageTooLarge && error.Message.Contains(appendLimit, StringComparison.Ordinal))
+        {
+            return error.Message.Replace(appendLimit, "max.request.size", StringComparison.Ordinal);
+        }
+
         if (error.Code == ErrorCode.MessageTooLarge)
         {
             // The client's message names its C# option. Users of commands know that setting by its Kafka name.

@@ -8,7 +8,7 @@ namespace Milena.Cli.Records;
 /// <summary><c>milena consume</c>: prints the existing and the new records of a topic.</summary>
 internal static class ConsumeCommand
 {
-    private static readonly string[] Formats = ["text", "json", "integer", "decimal", "messagepack", "cbor", "hex", "base64"];
+    public static readonly string[] Formats = ["text", "json", "integer", "decimal", "messagepack", "cbor", "hex", "base64"];
 
     public static Command Create()
     {

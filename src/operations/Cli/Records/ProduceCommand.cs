@@ -11,10 +11,10 @@ namespace Milena.Cli.Records;
 /// <summary><c>milena produce</c>: writes records that are typed or read from a file.</summary>
 internal static class ProduceCommand
 {
-    private const string BySchema = "schema";
-    private const string AsShown = "shown";
+    public const string BySchema = "schema";
+    public const string AsShown = "shown";
 
-    private static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
+    public static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
 
     public static Command Create()
     {
@@ -29,12 +29,7 @@ internal static class ProduceCommand
         var separator = new Option<string?>("--separator") { HelpName = "TEXT", Description = "what stands between key and value in a line" };
         var delete =
             new Option<bool>("--delete") { Description = "one record with --key and no value, which deletes the key from a compacted topic" };
-        var headers = new Option<string[]>("--header")
-        {
-            HelpName = "NAME=VALUE",
-            Description = "a header of all records; may be repeated",
-            DefaultValueFactory = _ => []
-        };
+        var headers = Headers();
         var partition = new Option<int?>("--partition") { HelpName = "N", Description = "where the records go  (default: where their keys belong)" };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format(
@@ -65,8 +60,7 @@ internal static class ProduceCommand
             var shared = session.Get(headers)!.Select(HeaderOf).ToList();
             var isOne = session.Get(delete) || session.Has(value);
             using var input = isOne ? null : new RecordLines(session.Get(file), session.Terminal);
-            // A blank line is an empty value where the format has one, and is passed over elsewhere.
-            var skipsBlank = !isOne && session.Get(valueFormat) is not (null or "text" or "hex" or "base64");
+            var skipsBlank = !isOne && SkipsBlankLines(session.Get(valueFormat));
             var (sent, line) = (new SentRecords(), 0L);
             string? mistake = null;
 
@@ -134,11 +128,17 @@ internal static class ProduceCommand
         }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
     }
 
+    public static Option<string[]> Headers() =>
+        new("--header") { HelpName = "NAME=VALUE", Description = "a header of all records; may be repeated", DefaultValueFactory = _ => [] };
+
+    /// <summary>A blank line is an empty value where the format has one, and is passed over elsewhere.</summary>
+    public static bool SkipsBlankLines(string? format) => format is not (null or "text" or "hex" or "base64");
+
     /// <summary>Says how many records were written before or after a line that failed.</summary>
     private static string Count(long written, string where) =>
         written == 0 ? "Nothing was written." : $"{ErrorText.Count(written, "record")} {where} it {(written == 1 ? "was" : "were")} written.";
 
-    private static async Task<Func<string, byte[]>> PartAsync(
+    public static async Task<Func<string, byte[]>> PartAsync(
         RecordWriter writer, string topic, bool isKey, string? format, CancellationToken cancellation)
     {
         if (format is not (BySchema or AsShown))
@@ -161,7 +161,7 @@ internal static class ProduceCommand
     }
 
     /// <summary>Parses a header. A record may have several headers of the same name.</summary>
-    private static KeyValuePair<string, byte[]?> HeaderOf(string text) => text.IndexOf('=') is var equals and > 0
+    public static KeyValuePair<string, byte[]?> HeaderOf(string text) => text.IndexOf('=') is var equals and > 0
         ? new(text[..equals], Encoding.UTF8.GetBytes(text[(equals + 1)..]))
         : throw new CommandException($"NAME=VALUE is expected, such as source=import, not '{text}'.");
 

@@ -63,6 +63,14 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         };
     }
 
+    /// <summary>Whether a record with this key would show less than all of it.</summary>
+    internal async ValueTask<bool> MasksKeyAsync(string topic, byte[] key, CancellationToken cancellation)
+    {
+        var record = new RawRecord(new ConsumedRecord<byte[], byte[]>(topic, 0, 0, default, key, null, []));
+        return masks is not null
+            && await DecodeAsync(record, PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false) is { Key.IsMasked: true };
+    }
+
     private static List<ShownHeader> HeadersOf(ConsumedRecord<byte[], byte[]> record, TopicMask? mask) =>
     [
         .. record.Headers

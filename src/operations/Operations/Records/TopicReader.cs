@@ -17,6 +17,9 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     /// <summary>On a node, the budget for found records; searches then also run on the services' threads. Null elsewhere.</summary>
     public ServiceMemory? Memory { get; init; }
 
+    /// <summary>The records of single keys, with the same masks.</summary>
+    public KeyAccess Keys => new(client.Keys, _decoder);
+
     internal TaskScheduler Scheduler => Memory is null ? TaskScheduler.Default : ServiceThreads.Scheduler;
 
     /// <summary>Finds records, until there are enough, the topic ends, or the search is stopped.</summary>

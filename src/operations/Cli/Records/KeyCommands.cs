@@ -1,0 +1,210 @@
+using System.CommandLine;
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Records;
+using Milena.Schemas;
+using Milena.TextFiles;
+
+namespace Milena.Cli.Records;
+
+/// <summary><c>milena key</c>: reads and appends the records of one key, in a topic with a key index.</summary>
+internal static class KeyCommands
+{
+    private const int PageRecords = 1000;
+
+    public static Command Create() => new("key") { Read(), Version(), Append() };
+
+    private static ClusterCommand Read()
+    {
+        var key = new KeyOptions();
+        var from = new Option<long?>("--from") { HelpName = "VERSION", Description = "begin at this version  (default: the first)" };
+        var latest = new Option<bool>("--latest") { Description = "only the last record, which may be a tombstone" };
+        var max = new Option<int?>("--max", "-n") { HelpName = "N", Description = "end after N records" };
+        var valueFormat = RecordOptions.Format("--value-format", "what values are", ConsumeCommand.Formats);
+        var valuesOnly = new Option<bool>("--values-only") { Description = "write each value as it is, and nothing else" };
+        return new ClusterCommand("read", "read the committed records of a key", async session =>
+        {
+            if (session.Get(latest) && session.Has(from))
+            {
+                throw new CommandException("--latest and --from do not go together.");
+            }
+
+            if (session.Get(from) < 0 || session.Get(max) < 1)
+            {
+                throw new CommandException("--from is a number from 0 on, and --max one from 1 on.");
+            }
+
+            using var schemas = RecordOptions.Connect(session, key.Registry);
+            var keys = new TopicReader(session.Client, schemas).Keys;
+            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var query = new RecordQuery(session.Get(key.Topic))
+            {
+                KeyFormat = session.Get(key.Format) is ProduceCommand.BySchema or ProduceCommand.AsShown
+                    ? PartFormat.Automatic
+                    : RecordOptions.Read(session.Get(key.Format)),
+                ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
+            };
+            using var output = new RecordOutput(
+                session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
+            var left = session.Get(max) ?? long.MaxValue;
+            var next = session.Get(latest) ? null : (long?)(session.Get(from) ?? 0);
+            var last = long.MaxValue;
+            do
+            {
+                var page = await keys.ReadAsync(query with { MaxRecords = (int)Math.Min(left, PageRecords) }, bytes, next, session.Stopped)
+                    .ConfigureAwait(false);
+                // The output ends at the version of the first page, however fast the key grows.
+                last = Math.Min(last, page.Version);
+                foreach (var record in page.Records.Where(record => record.Offset <= last))
+                {
+                    output.Write(record);
+                }
+
+                left -= page.Records.Count;
+                next = page.NextVersion;
+            }
+            while (next <= last && left > 0);
+        }, "A record's version is its offset.")
+        { key.Topic, key.Key, from, latest, max, key.Format, valueFormat, valuesOnly, key.Registry };
+    }
+
+    private static ClusterCommand Version()
+    {
+        var key = new KeyOptions();
+        return new ClusterCommand("version", "print the version of a key", async session =>
+        {
+            using var schemas = RecordOptions.Connect(session, key.Registry);
+            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var page = await session.Client.Keys
+                .ReadPageAsync<byte[], byte[]>(session.Get(key.Topic), bytes, maxRecords: 0, cancellation: session.Stopped).ConfigureAwait(false);
+            session.Output.Done(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
+        }, "A key without records has a version too, which an append can expect.")
+        { key.Topic, key.Key, key.Format, key.Registry };
+    }
+
+    private static ClusterCommand Append()
+    {
+        var key = new KeyOptions();
+        var expect = new Option<string>("--expect")
+        {
+            HelpName = "VERSION",
+            Description = "the version that the key must have; none for a key without records; or any",
+            Required = true,
+        };
+        var values = new Option<string[]>("--value")
+        {
+            HelpName = "TEXT",
+            Description = "a record with this value; may be repeated  (default: one for each line of the standard input)",
+        };
+        var file = new Option<string?>("--file") { HelpName = "FILE", Description = "one record for each line of this file" };
+        var delete = new Option<bool>("--delete") { Description = "one record without a value, which deletes the key from a compacted topic" };
+        var headers = ProduceCommand.Headers();
+        var id = new Option<string?>("--id") { HelpName = "TEXT", Description = "a repeated append with the same id appends nothing, and succeeds" };
+        var valueFormat = RecordOptions.Format("--value-format", "what values are, as for produce", ProduceCommand.Formats);
+        return new ClusterCommand("append", "append records to a key, all or none, if it has the expected version", async session =>
+        {
+            if (new Option[] { values, file, delete }.Count(session.Has) > 1)
+            {
+                throw new CommandException("Give only one of --value, --file and --delete.");
+            }
+
+            var expected = Parsed("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
+            var appendId = session.Get(id) is "" ? throw new CommandException("--id is empty.") : session.Get(id);
+            var shared = session.Get(headers)!.Select(ProduceCommand.HeaderOf).ToList();
+            var topic = session.Get(key.Topic);
+            using var schemas = RecordOptions.Connect(session, key.Registry);
+            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            List<KeyRecord<byte[]>> records = [new(null, shared)];
+            if (!session.Get(delete))
+            {
+                var format = session.Get(valueFormat);
+                var encode = await ProduceCommand.PartAsync(new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
+                    .ConfigureAwait(false);
+                var encoded = session.Has(values)
+                    ? session.Get(values)!.Select(value => Parsed("--value", () => encode(value)))
+                    : ReadLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, shared))];
+            }
+
+            try
+            {
+                var version = await session.Client.Keys
+                    .AppendRecordsAsync(topic, bytes, expected, records, appendId: appendId, cancellation: session.Stopped).ConfigureAwait(false);
+                session.Output.Done($"Appended. The new version is {version}.", ("conflict", false), ("version", version));
+            }
+            catch (VersionConflictException e) when (session.Output.IsJson)
+            {
+                session.Output.Done(e.Message, ("conflict", true), ("version", e.ActualVersion));
+                throw;
+            }
+        }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
+        { key.Topic, key.Key, expect, values, file, delete, headers, id, key.Format, valueFormat, key.Registry };
+    }
+
+    /// <summary>All lines are kept until they are sent, so reading ends at the limits of an append.</summary>
+    private static List<byte[]> ReadLines(Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
+    {
+        using var input = new RecordLines(file, session.Terminal);
+        var maxBytes = session.Settings.Producer.MaxRequestBytes;
+        var values = new List<byte[]>();
+        var (line, bytes) = (0, 0L);
+        try
+        {
+            foreach (var text in input.Read())
+            {
+                line++;
+                if (!skipsBlank || !string.IsNullOrWhiteSpace(text))
+                {
+                    values.Add(Parsed($"Line {line}", () => encode(text!)));
+                    bytes += values[^1].Length;
+                }
+
+                if (values.Count > KeyIndexes.MaxRecordsPerAppend || bytes > maxBytes)
+                {
+                    throw new CommandException(
+                        $"Line {line}: An append has at most {KeyIndexes.MaxRecordsPerAppend} records and {maxBytes} bytes (max.request.size).",
+                        ExitCodes.Failure);
+                }
+            }
+        }
+        catch (EncodingException)
+        {
+            throw new CommandException($"Line {line + 1}: It is not in UTF-8. Write bytes as hex or base64, and name that with --value-format.");
+        }
+
+        return values.Count > 0 ? values : throw new CommandException("There is no record to append.");
+    }
+
+    /// <param name="place">Where the text comes from, for the error.</param>
+    private static T Parsed<T>(string place, Func<T> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (FormatException e)
+        {
+            throw new CommandException($"{place}: {e.Message}");
+        }
+    }
+
+    /// <summary>The arguments and options that name a key.</summary>
+    private sealed class KeyOptions
+    {
+        public Argument<string> Topic { get; } = Options.Topic();
+
+        public Argument<string> Key { get; } = new("KEY") { Description = "write -- before a key that begins with a hyphen" };
+
+        public Option<string?> Format { get; } = RecordOptions.Format("--key-format", "what the key is, as for produce", ProduceCommand.Formats);
+
+        public Option<string?> Registry { get; } = RecordOptions.Registry();
+
+        public async Task<byte[]> BytesAsync(Session session, ISchemaRegistry schemas)
+        {
+            var encode = await ProduceCommand.PartAsync(
+                new RecordWriter(session.Client, schemas), session.Get(Topic), isKey: true, session.Get(Format), session.Stopped)
+                .ConfigureAwait(false);
+            return Parsed(Key.Name, () => encode(session.Get(Key)));
+        }
+    }
+}
