@@ -23,7 +23,7 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
         or ApiKey.DescribeConfigs or ApiKey.ListConfigResources or ApiKey.DescribeLogDirs or ApiKey.DescribeQuorum or ApiKey.DescribeAcls
         or ApiKey.DescribeClientQuotas or ApiKey.DescribeUserScramCredentials or ApiKey.DescribeProducers or ApiKey.DescribeTransactions
         or ApiKey.ListTransactions or ApiKey.ListPartitionReassignments or ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry
-        or ApiKey.DescribeMirrors;
+        or ApiKey.DescribeMirrors or ApiKey.ReadKey;
 
     private static ClientException Rejection() => new(ErrorCode.PolicyViolation, CommonTexts.ReadOnlyText);
 

@@ -9,6 +9,7 @@ public sealed record MessageChoice
 {
     public const int DefaultLimit = 50;
     public const int MaxLimit = 1000;
+    public const string Latest = "latest";
 
     public RecordStart From { get; init; }
 
@@ -38,6 +39,12 @@ public sealed record MessageChoice
     /// <summary>Whether the search also reads where messages of its condition are unlikely.</summary>
     public bool ReadsAll { get; init; }
 
+    /// <summary>The key to read through the key index, as <see cref="LookupOf"/> writes it; null for a search.</summary>
+    public string? Lookup { get; init; }
+
+    /// <summary>The lowest version to show of that key, or <see cref="Latest"/>; null for the first.</summary>
+    public string? Version { get; init; }
+
     /// <summary>Whether every message of the topic fits.</summary>
     public bool IsOfAll => From is RecordStart.Newest or RecordStart.Oldest && (Key ?? Value ?? Header ?? Where ?? Partitions) is null;
 
@@ -61,7 +68,20 @@ public sealed record MessageChoice
         ["values"] = ValueFormat == default ? null : ValueFormat.ToString().ToLowerInvariant(),
         ["live"] = IsLive ? true : null,
         ["all"] = ReadsAll ? true : null,
+        ["lookup"] = Lookup,
+        ["version"] = Version,
     };
+
+    /// <summary>The prefix keeps the empty key from being an empty parameter.</summary>
+    public static string LookupOf(byte[] key) => $"0x{Convert.ToHexStringLower(key)}";
+
+    /// <exception cref="FormatException"><see cref="Lookup"/> is not what <see cref="LookupOf"/> writes.</exception>
+    public byte[] ReadLookup() =>
+        Lookup is ['0', 'x', .. var hex] ? Convert.FromHexString(hex) : throw new FormatException(string.Format(null, MessageTexts.NoLookup, Lookup));
+
+    /// <returns>Null for only the latest record.</returns>
+    /// <exception cref="FormatException"><see cref="Version"/> is no offset.</exception>
+    public long? ReadVersion() => Version == Latest ? null : ReadOffset(Version ?? "0");
 
     /// <exception cref="FormatException">Something cannot be read. The message names it.</exception>
     public RecordQuery ToQuery(string topic, int maxText) => new(topic)
