@@ -2,6 +2,7 @@ using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
+using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Parsing;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Entities;
@@ -66,8 +67,33 @@ internal sealed class ViewCommands(ClientSession session)
         }
     }
 
-    /// <summary>The lines of a plan. A query without EMIT is planned as a materialized view.</summary>
+    /// <summary>The lines of a plan. A query without EMIT is planned as a materialized view, and its key index lookups as a pull query.</summary>
     public async Task<IAsyncEnumerable<object?[]>> ExplainAsync(ExplainPlan explain, PgContext context)
+    {
+        IReadOnlyList<string> lookups = [];
+        if (PgLexer.Read(explain.Text).Count > 2 && StatementReader.Read(explain.Text) is PgStatement.Pull pull)
+        {
+            await ((PgCatalog)context.Catalog).LoadAsync(pull.Select);
+            lookups = await ServiceThreads.Run(
+                () => session.Node.ExplainLookupsAsync(
+                    pull.Select, new PgDialect(context), session.Settings.OfQueries, session.Rights, context.Cancellation),
+                context.Cancellation);
+        }
+
+        IEnumerable<string> steps;
+        try
+        {
+            steps = await StepsAsync(explain, context);
+        }
+        catch (SqlException e) when (lookups.Count > 0)
+        {
+            steps = [$"Not possible as a view: {e.Message}"];
+        }
+
+        return steps.Concat(lookups.Select(line => $"As a pull query: {line}")).Select(line => new object?[] { line }).ToAsyncEnumerable();
+    }
+
+    private async Task<IEnumerable<string>> StepsAsync(ExplainPlan explain, PgContext context)
     {
         var tokens = PgLexer.Read(explain.Text);
         var statement = tokens is [{ Kind: TokenKind.Word or TokenKind.QuotedName } id, _] ? new Explain(id.Text, null)
@@ -84,7 +110,7 @@ internal sealed class ViewCommands(ClientSession session)
         var response = await ServiceThreads.Run(
             () => session.Node.RespondAsync(statement, settings, session.Rights, context.Cancellation), context.Cancellation);
         return ((QueryDescriptionEntity)response!).QueryDescription.ExecutionPlan.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => new object?[] { line.Replace("\t", " ", StringComparison.Ordinal) }).ToAsyncEnumerable();
+            .Select(line => line.Replace("\t", " ", StringComparison.Ordinal));
     }
 
     private static bool IsOfView(List<Token> tokens) => tokens[0].Is("CREATE") && tokens is [_, var or, _, var fourth, ..] && or.Is("OR")

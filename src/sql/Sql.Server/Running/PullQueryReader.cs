@@ -10,7 +10,7 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>
 /// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is kept up to date
-/// from the first query on.
+/// from the first query on. Single keys of both are read through the topic's key index, if it has one.
 /// </summary>
 internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogReader, IAsyncDisposable
 {
@@ -39,6 +39,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     /// <summary>How many offsets one summary of <see cref="BlockSummaries"/> covers: less than a batch of columns has rows, or a multiple.</summary>
     public int BlockLength { get; init; } = 16_384;
+
+    private KeyIndexReader Index => LazyInitializer.EnsureInitialized(ref field, () => new KeyIndexReader(client, Memory));
+
+    public Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Index.HasIndexAsync(topic, key, cancellation);
+
+    public Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
+        Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
+        Index.LookUpAsync(source, keys, range, cancellation);
 
     public async IAsyncEnumerable<StoredRecord> ReadAsync(
         Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation = default)

@@ -150,13 +150,41 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <returns>Null for statements that have no response.</returns>
     /// <exception cref="RejectedException">The user may not ask that.</exception>
     /// <inheritdoc cref="StatementResponses.RespondAsync"/>
-    public Task<Entity?> RespondAsync(Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
+    public async Task<Entity?> RespondAsync(Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         var catalog = Engine.Catalog;
         var seen = new UserView(_queries, _topics, rights, catalog);
         rights.Check(statement, catalog, Engine.Settings);
-        return new StatementResponses(seen, seen, _connect, SchemasOf(rights))
+        var response = await new StatementResponses(seen, seen, _connect, SchemasOf(rights))
             .RespondAsync(statement, rights.SeenOf(catalog), Engine.Settings, session, cancellation);
+        if (statement is not Explain { Explained: Select { Expression: not null } select } || response is not QueryDescriptionEntity explained)
+        {
+            return response;
+        }
+
+        var lookups = await ExplainLookupsAsync(select, Engine.Functions.Dialect, session.Settings, rights, cancellation);
+        var plan = explained.QueryDescription.ExecutionPlan + string.Concat(lookups.Select(line => $"{line}\n"));
+        return explained with { QueryDescription = explained.QueryDescription with { ExecutionPlan = plan } };
+    }
+
+    /// <summary>The lines of EXPLAIN for the sources that a pull query would read through a key index.</summary>
+    /// <returns>None if the query is not valid as a pull query, or names a source that the user may not see. EXPLAIN has its own errors.</returns>
+    public async Task<IReadOnlyList<string>> ExplainLookupsAsync(
+        Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
+    {
+        var isSeen = true;
+        IReadOnlyList<PullQueries.SourceRows> sources;
+        try
+        {
+            sources = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), source => isSeen &= rights.MaySee(source.Topic)).Sources;
+        }
+        catch (SqlException)
+        {
+            return [];
+        }
+
+        var lines = isSeen ? await Task.WhenAll(sources.Select(source => source.ExplainLookupAsync(cancellation))) : [];
+        return [.. lines.OfType<string>()];
     }
 
     /// <summary>Serves a SELECT as a pull query or as a push query.</summary>

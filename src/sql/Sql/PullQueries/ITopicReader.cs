@@ -31,6 +31,17 @@ internal interface ITopicReader
         Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<IAsyncEnumerable<StoredRecord>>>([ReadAsync(source, null, cancellation)]);
 
+    /// <summary>Whether a topic has a key index now.</summary>
+    /// <param name="key">One that the query reads, so that no other partition has to respond.</param>
+    Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Task.FromResult(false);
+
+    /// <summary>As <see cref="ReadAsync"/> for exactly these keys, through the topic's key index. A table's records have their order.</summary>
+    /// <param name="keys">At least one, and no two equal.</param>
+    /// <param name="range">As in <see cref="SplitAsync"/>.</param>
+    /// <returns>Null if the topic has no key index.</returns>
+    Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
+        Task.FromResult<IAsyncEnumerable<StoredRecord>?>(null);
+
     /// <summary>Estimates how many records <see cref="SplitAsync"/> returns, so that a join can keep its smaller side in memory.</summary>
     Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(0L);
 

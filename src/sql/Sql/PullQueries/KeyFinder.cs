@@ -1,4 +1,5 @@
 using System.Buffers;
+using Milena.Model;
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
@@ -7,12 +8,12 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Finds the table keys that a query's conditions allow, so that the other keys need not be read.</summary>
-/// <param name="name">The name by which the query refers to the table.</param>
+/// <summary>Finds the keys that a query's conditions allow, so that the other keys need not be read.</summary>
+/// <param name="name">The name by which the query refers to the source.</param>
 /// <param name="conditions">The conditions, all of which a row must satisfy.</param>
-internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
+internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
 {
-    /// <summary>The limit for key lookups. With more keys, one scan of the table is cheaper.</summary>
+    /// <summary>The limit for key lookups. With more keys, one scan is cheaper.</summary>
     private const int MaxKeys = 100;
 
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(new Scope([]));
@@ -22,31 +23,27 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
     public IReadOnlyList<byte[]>? Find(bool isFilledHere)
     {
         // With schema ids, or if other programs write the topic, the same key may have several encodings.
-        var isPlain = table.KeyFormat == "KAFKA" || (isFilledHere && table.KeyFormat is ("JSON" or "DELIMITED"));
-        if (!table.IsTable || table.Keys.Count == 0 || !isPlain)
+        var isPlain = source.KeyFormat == "KAFKA" || (isFilledHere && source.KeyFormat is ("JSON" or "DELIMITED"));
+        return source.IsTable && source.Keys.Count > 0 && isPlain ? Encode() : null;
+    }
+
+    /// <summary>As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as equal bytes.</summary>
+    public IReadOnlyList<byte[]>? FindForIndex()
+    {
+        if (source is not { KeyFormat: "KAFKA", Window: null, Exact: null, Keys: [var column] } || column.Type == SqlType.Double)
         {
             return null;
         }
 
-        List<object?[]> keys = [[]];
-        foreach (var column in table.Keys)
+        try
         {
-            var values = conditions.Select(condition => ValuesOf(condition, column)).FirstOrDefault(values => values is not null);
-            if (values is null || keys.Count * values.Count > MaxKeys)
-            {
-                return null;
-            }
-
-            keys = [.. keys.SelectMany(key => values.Select(value => (object?[])[.. key, value]))];
+            return Encode() is [_, ..] keys && keys.TrueForAll(key => key.Length <= KeyIndexes.MaxKeyBytes) ? keys : null;
         }
-
-        var format = new KeyFormat(table.CreateKeyFormat());
-        return keys.ConvertAll(key =>
+        catch (SqlException)
         {
-            var writer = new ArrayBufferWriter<byte>();
-            format.Write(new SqlKey(key), writer);
-            return writer.WrittenSpan.ToArray();
-        });
+            // A value is not of the key's type, or cannot be computed. The scan decides whether that is an error of the query.
+            return null;
+        }
     }
 
     /// <summary>
@@ -55,16 +52,41 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
     /// </summary>
     public bool NamesKeys()
     {
-        if (table.Keys.All(column => conditions.Any(condition => ValuesOf(condition, column) is not null)))
+        if (source.Keys.All(column => conditions.Any(condition => ValuesOf(condition, column) is not null)))
         {
             return true;
         }
 
-        return table is { Window: null, Keys: [var only] } && only.Type == SqlType.String
+        return source is { Window: null, Keys: [var only] } && only.Type == SqlType.String
             && !Run.IsOff(functions.Settings, "ksql.query.pull.range.scan.enabled")
             && conditions.Count(condition => condition is Binary { Operator: "<" or "<=" or ">" or ">=" } range
                 && ((IsColumn(range.Left, only) && Value(range.Right, only.Type) is not null)
                     || (IsColumn(range.Right, only) && Value(range.Left, only.Type) is not null))) == 1;
+    }
+
+    private List<byte[]>? Encode()
+    {
+        List<object?[]> keys = [[]];
+        foreach (var column in source.Keys)
+        {
+            var values = conditions.Select(condition => ValuesOf(condition, column)).FirstOrDefault(values => values is not null);
+
+            // All bytes that are no UTF-8 are read as U+FFFD.
+            if (values is null || keys.Count * values.Count > MaxKeys || values.Exists(value => value is string text && text.Contains('\uFFFD')))
+            {
+                return null;
+            }
+
+            keys = [.. keys.SelectMany(key => values.Select(value => (object?[])[.. key, value]))];
+        }
+
+        var format = new KeyFormat(source.CreateKeyFormat());
+        return keys.ConvertAll(key =>
+        {
+            var writer = new ArrayBufferWriter<byte>();
+            format.Write(new SqlKey(key), writer);
+            return writer.WrittenSpan.ToArray();
+        });
     }
 
     private static List<object> Different(IEnumerable<object> values) => [.. values.DistinctBy(value => new SqlKey([value]))];
@@ -130,8 +152,15 @@ internal sealed class KeyFinder(Source table, string name, IReadOnlyList<Express
         if (functions.Dialect.Rules.MarksConstants)
         {
             // Beside a number with a fraction, a text in the list of IN need not be of the column's type.
-            var canCast = type == SqlType.String || expression is not Literal { Value: string text } || long.TryParse(text, null, out _);
+            var canCast = type == SqlType.String || type == SqlType.Bytes
+                || expression is not Literal { Value: string text } || long.TryParse(text, null, out _);
             return canCast && Constant(expression, type) is { Type: { } own } constant ? AsKey(constant.Evaluate([]), own, type) : null;
+        }
+
+        // A scan calls a function such as RANDOM for each row of a stream. TO_BYTES is the only way to write bytes.
+        if (!source.IsTable && expression.All.Any(part => part is Call { Name: not "TO_BYTES" }))
+        {
+            return null;
         }
 
         var value = _compiler.Compile(expression);

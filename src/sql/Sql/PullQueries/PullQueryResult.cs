@@ -17,4 +17,7 @@ internal sealed record PullQueryResult(IReadOnlyList<PullQueryColumn> Columns, I
 {
     /// <summary>Its columns, as clients know them.</summary>
     public string Schema => string.Join(", ", Columns);
+
+    /// <summary>One for each place where the query names a stream or table.</summary>
+    public IReadOnlyList<SourceRows> Sources { get; init; } = [];
 }

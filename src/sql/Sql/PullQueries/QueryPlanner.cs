@@ -20,6 +20,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
 {
     private const string Limits = "ksql.query.pull.limit.clause.enabled";
 
+    private readonly List<SourceRows> _sources = [];
+
     /// <summary>SELECT * without other clauses.</summary>
     public static Query Everything { get; } = new(
         [new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null, null, null);
@@ -44,7 +46,10 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         return new PullQueryResult(
             [.. result.Selectable.Select(column => new PullQueryColumn(column.Label ?? column.Name, column.Type, result.Keys.Contains(column.Name)))],
             ReadAsync(result),
-            run.Dropped);
+            run.Dropped)
+        {
+            Sources = _sources,
+        };
     }
 
     public Relation Plan(QueryExpression query, PlannerScope around)
@@ -85,7 +90,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
     public SourceRows Read(SourceReference reference)
     {
         var source = sourceOf(reference);
-        return new SourceRows(source, reference.Known, isFilledHere(source), functions, run);
+        _sources.Add(new SourceRows(source, reference.Known, isFilledHere(source), functions, run));
+        return _sources[^1];
     }
 
     /// <summary>Whether the query uses only features that ksqlDB's pull queries have.</summary>

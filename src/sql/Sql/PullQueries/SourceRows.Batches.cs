@@ -14,6 +14,11 @@ internal sealed partial class SourceRows
 
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
     {
+        if (await LookUpAsync(cancellation) is { } found)
+        {
+            return RowBatch.Of([found]);
+        }
+
         var pruning = Prune();
         var range = RangeOf(pruning);
         var logs = _run.Topics.Logs!;
@@ -22,7 +27,7 @@ internal sealed partial class SourceRows
         var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (needed.Length + 1);
         if ((_source.Decoder is not null && needed.Length > 0) || pruning.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BudgetShare)
         {
-            return RowBatch.Of(await SplitAsync(keepsPartitions, cancellation));
+            return RowBatch.Of(await ScanAsync(keepsPartitions, cancellation));
         }
 
         var plan = await logs.PlanAsync(_source, range, keepsPartitions, cancellation);

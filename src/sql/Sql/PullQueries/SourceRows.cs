@@ -85,6 +85,7 @@ internal sealed partial class SourceRows
 
         // Parameters have no values yet while a statement is only described.
         _keys = _functions.Dialect.Rules.MarksConstants ? new(FindKeys) : new(FindKeys());
+        _indexKeys = new(() => new KeyFinder(_source, _name, conditions, _functions).FindForIndex());
     }
 
     /// <summary>Lets the columns that the query does not name be null.</summary>
@@ -120,7 +121,10 @@ internal sealed partial class SourceRows
     private async Task<long> CountAsync() =>
         _count ??= _keys.Value?.Count ?? await _run.Topics.CountAsync(_source, RangeOf(Prune()), _run.Cancellation);
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation) =>
+        await LookUpAsync(cancellation) is { } found ? [found] : await ScanAsync(keepsPartitions, cancellation);
+
+    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> ScanAsync(bool keepsPartitions, CancellationToken cancellation)
     {
         var pruning = Prune();
         var range = RangeOf(pruning);

@@ -1,0 +1,156 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Milena.Client;
+using Milena.Http;
+using Milena.Model;
+using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
+
+namespace Milena.Sql.Server.Running;
+
+/// <summary>Reads the records of some keys through their topic's key index. Thread-safe.</summary>
+/// <remarks>
+/// The index also has committed records behind another key's open transaction, which a scan does not reach. So each read ends at the last
+/// stable offset, and a query has the same result on both paths.
+/// </remarks>
+internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
+{
+    private const int PageRecords = 1000;
+    private const int MaxKnownTopics = 10_000;
+
+    /// <summary>For so long, a topic without an index is not asked again. A scan is right also if the topic has got one since.</summary>
+    private static readonly TimeSpan AbsenceLifetime = TimeSpan.FromSeconds(30);
+
+    /// <summary>When each topic was found to have no index.</summary>
+    private readonly BoundedCache<string, long> _absent = new(MaxKnownTopics);
+
+    /// <inheritdoc cref="ITopicReader.HasKeyIndexAsync"/>
+    public async Task<bool> HasIndexAsync(string topic, byte[] key, CancellationToken cancellation)
+    {
+        _absent.Forget(topic);
+        try
+        {
+            await client.Keys.ReadPageAsync<byte[], byte[]>(topic, key, maxRecords: 0, cancellation: cancellation);
+            return true;
+        }
+        catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.UnsupportedVersion)
+        {
+            _absent.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
+            return false;
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            // The scan reports the missing topic.
+            return false;
+        }
+    }
+
+    /// <inheritdoc cref="ITopicReader.LookUpAsync"/>
+    public async Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
+        Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation)
+    {
+        var isAbsent = _absent.TryGet(source.Topic, out var since) && Stopwatch.GetElapsedTime(since) < AbsenceLifetime;
+        if (isAbsent || !await HasIndexAsync(source.Topic, keys[0], cancellation))
+        {
+            return null;
+        }
+
+        return source.IsTable ? ReadTableAsync(source.Topic, keys, cancellation) : ReadStreamAsync(source.Topic, keys, range, cancellation);
+    }
+
+    private async IAsyncEnumerable<StoredRecord> ReadTableAsync(
+        string topic, IReadOnlyList<byte[]> keys, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        foreach (var key in keys)
+        {
+            if (await LatestStableAsync(topic, key, cancellation) is { Value: not null } record)
+            {
+                yield return record;
+            }
+        }
+    }
+
+    /// <returns>A record without a value if the key has none below the last stable offset.</returns>
+    private async Task<StoredRecord> LatestStableAsync(string topic, byte[] key, CancellationToken cancellation)
+    {
+        if (await client.Keys.ReadLatestAsync<byte[], byte[]>(topic, key, cancellation: cancellation) is not { Records: [var latest] })
+        {
+            return default;
+        }
+
+        // Compaction may remove an older record as soon as a newer one is stable. So a result counts only if the stable end has not moved.
+        var partition = new TopicPartition(topic, latest.Partition);
+        var (found, searchedEnd) = (default(StoredRecord), -1L);
+        while (true)
+        {
+            var end = (await StableEndsAsync([partition], cancellation))[partition].Offset ?? 0;
+            if (latest.Offset < end)
+            {
+                return latest.Stored();
+            }
+
+            if (end == searchedEnd)
+            {
+                return found;
+            }
+
+            found = await MergeAsync(topic, [key], 0, end, cancellation).LastOrDefaultAsync(cancellation);
+            searchedEnd = end;
+        }
+    }
+
+    private async IAsyncEnumerable<StoredRecord> ReadStreamAsync(
+        string topic, IReadOnlyList<byte[]> keys, RecordRange range, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var count = (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation)).Partitions.Count;
+        var partitions = keys.GroupBy(key => new TopicPartition(topic, Murmur2Hash.PartitionOf(key, count)))
+            .Where(same => range.HasPartition(same.Key.Partition)).OrderBy(same => same.Key.Partition).ToList();
+        var ends = await StableEndsAsync(partitions.Select(same => same.Key), cancellation);
+        foreach (var same in partitions)
+        {
+            var end = Math.Min(ends[same.Key].Offset ?? 0, range.EndOffset);
+            await foreach (var record in MergeAsync(topic, [.. same], range.FromOffset, end, cancellation))
+            {
+                yield return record;
+            }
+        }
+    }
+
+    /// <summary>The records of keys of one partition in the order of their offsets, with one page of each key in memory.</summary>
+    private async IAsyncEnumerable<StoredRecord> MergeAsync(
+        string topic, IReadOnlyList<byte[]> keys, long fromOffset, long endOffset, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var reserved = StatementBudget.OpenAccount(memory, "The query");
+        var pageRecords = Math.Max(PageRecords / keys.Count, 1);
+
+        // By offset: each record that was read, and the place where a key's next page begins.
+        var waiting = new PriorityQueue<(byte[] Key, StoredRecord? Record), long>(keys.Select(key => ((key, (StoredRecord?)null), fromOffset)));
+        while (waiting.TryDequeue(out var next, out var offset) && offset < endOffset)
+        {
+            if (next.Record is { } stored)
+            {
+                reserved.Add(-SizeOf(stored));
+                yield return stored;
+                continue;
+            }
+
+            var page = await client.Keys.ReadPageAsync<byte[], byte[]>(topic, next.Key, offset, pageRecords, cancellation: cancellation);
+            foreach (var record in page.Records.Select(record => record.Stored()))
+            {
+                reserved.Add(SizeOf(record));
+                waiting.Enqueue((next.Key, record), record.Offset);
+            }
+
+            if (page.NextVersion is { } version)
+            {
+                waiting.Enqueue((next.Key, null), version);
+            }
+        }
+    }
+
+    private static long SizeOf(StoredRecord record) => Sizes.Entry + record.Key!.LongLength + (record.Value?.LongLength ?? 0)
+        + record.Headers!.Sum(header => Sizes.Entry + (header.Value?.LongLength ?? 0));
+
+    private Task<Results<TopicPartition, FoundOffset>> StableEndsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
+        client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted: true, cancellation);
+}
