@@ -73,6 +73,20 @@ public sealed class DeveloperGuideTests
         Assert.Contains($"{{\"title\":\"{title}\"}}", output, StringComparison.Ordinal);
     }
 
+    [SkippableFact]
+    public void A_key_is_reached_by_commands_HTTP_and_SQL()
+    {
+        Clients.Need("curl", "apt-get install curl");
+        Clients.Need("jq", "apt-get install jq");
+        var page = Page.Guide("develop/event-store-access");
+        using var reader = new ReaderOfGuide(services: ["rest", "sql"]);
+        Assert.EndsWith("{\"amount\":-30}\n{\"amount\":5}\n", reader.Run(page.TheBlock("bash", "milena key")), StringComparison.Ordinal);
+        Assert.StartsWith("""{"version":3}{"version":3,"records":[{""", reader.Run(page.TheBlock("bash", "curl")), StringComparison.Ordinal);
+        var lines = SqlGuideTests.Run(reader, page.TheBlock("sql", "EXPLAIN"));
+        Assert.Contains(lines, line => line.Contains("Key index lookup on ACCOUNT_EVENTS: 1 key", StringComparison.Ordinal));
+        Assert.Equal(["BALANCE", "95"], lines[^2..]);
+    }
+
     /// <returns>The path of the file, in the reader's folder.</returns>
     private static string Save(ReaderOfGuide reader, string language, string file) =>
         reader.Run($"cat > {file} <<'END'\n{KafkaClients.TheBlock(language, Page.Address).Text}END\nrealpath {file}").TrimEnd();

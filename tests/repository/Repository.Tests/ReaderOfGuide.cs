@@ -48,7 +48,7 @@ internal sealed class ReaderOfGuide : IDisposable
             export MILENA_SERVER={{Node.Address}}
             {{Clients.KcatFunction}}
             milena() {
-              case $1 in produce|consume|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
+              case $1 in produce|consume|key|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
               '{{NodeProcess.Program}}' "$@"
             }
             {{commands}}
