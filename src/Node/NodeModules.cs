@@ -19,6 +19,7 @@ public static class NodeModules
         new SchemasModule(),
         new RegistryModule(),
         new RestModule(),
+        new SchedulerModule(),
         new ConnectModule(
             "ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "MySql", "Postgres", "S3", "Salesforce", "SqlServer", "Syslog"),
         new SqlModule(),

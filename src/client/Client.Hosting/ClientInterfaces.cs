@@ -12,7 +12,7 @@ public interface IMilenaProducer
         string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
         CancellationToken cancellation = default);
 
-    /// <summary>Sends one record with a partition, timestamp or serde of the caller's choice.</summary>
+    /// <summary>Sends one record with a partition, timestamp, serde or delivery time of the caller's choice.</summary>
     /// <remarks>
     /// An implementation without this method gets the records whose options hold only headers, through <c>SendAsync</c>. As an overload of that
     /// method it would make calls with null headers ambiguous before C# 13.
@@ -21,9 +21,9 @@ public interface IMilenaProducer
     /// <exception cref="NotSupportedException">A type has no serde, or the implementation cannot honour the options.</exception>
     Task<RecordPosition> ProduceAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default) =>
-        options is { Partition: null, Timestamp: null, Keys: null, Values: null }
+        options is { Partition: null, Timestamp: null, Keys: null, Values: null, DeliverAt: null, ScheduleId: null }
             ? SendAsync(topic, key, value, options.Headers, cancellation)
-            : throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp or serde. Implement ProduceAsync.");
+            : throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp, serde or delay. Implement ProduceAsync.");
 }
 
 /// <summary>Reads records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
@@ -70,10 +70,16 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
         client.SendAsync(topic, key, value, headers, cancellation: cancellation).AsTask();
 
     public Task<RecordPosition> ProduceAsync<TKey, TValue>(
-        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation) =>
-        client.SendAsync(
-            topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,
-            cancellation).AsTask();
+        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation) => options switch
+        {
+            { DeliverAt: null, ScheduleId: null } => client.SendAsync(
+                topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,
+                cancellation).AsTask(),
+            { DeliverAt: { } deliverAt, Partition: null, Timestamp: null } => client.Producer.ScheduleAsync(
+                topic, key, value!, options.Keys ?? client.SerdeOf<TKey>(), options.Values ?? client.SerdeOf<TValue>(), deliverAt, options.ScheduleId,
+                options.Headers, cancellation).AsTask(),
+            _ => throw new ArgumentException("A schedule needs DeliverAt, and cannot have a Partition or Timestamp.", nameof(options)),
+        };
 
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation) =>
         client.ConsumeAsync<TKey, TValue>(topic, group, cancellation);

@@ -10,8 +10,9 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
 {
     private const int MaxDoublings = 20;
     private const string Retry = "retry.";
+    private const string Tombstone = "tombstone";
     private static readonly string[] RetryHeaders =
-        [Retry + "topic", Retry + "partition", Retry + "offset", Retry + "group", Retry + "error", Retry + "timestamp"];
+        [Retry + "topic", Retry + "partition", Retry + "offset", Retry + "group", Retry + "error", Retry + "timestamp", Retry + Tombstone];
 
     private readonly Dictionary<string, int> _retryTopics = options.RetryTopics.Index().ToDictionary(entry => entry.Item.Name, entry => entry.Index);
 
@@ -31,14 +32,16 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
             return null;
         }
 
+        var value = Text(Tombstone) is null ? read.Value : null;
         var original = Text("topic") is { } topic && int.TryParse(Text("partition"), CultureInfo.InvariantCulture, out var partition)
             && long.TryParse(Text("offset"), CultureInfo.InvariantCulture, out var offset)
             && DateTimeOffset.TryParse(Text("timestamp"), CultureInfo.InvariantCulture, out var timestamp)
-            ? new(topic, partition, offset, timestamp, read.Key, read.Value, [.. read.Headers.Where(header => !RetryHeaders.Contains(header.Key))])
+            ? new(topic, partition, offset, timestamp, read.Key, value, [.. read.Headers.Where(header => !RetryHeaders.Contains(header.Key))])
             : read;
         // The clock of the member that wrote the record may be ahead.
         var age = TimeSpan.FromTicks(Math.Max(0, (time.GetUtcNow() - read.Timestamp).Ticks));
-        return new PendingRecord(read) { Original = original, Retries = index + 1, Wait = options.RetryTopics[index].Delay - age };
+        var wait = options.RetryTopics[index] is { ScheduleTopic: null } retry ? retry.Delay - age : TimeSpan.Zero;
+        return new PendingRecord(read) { Original = original, Retries = index + 1, Wait = wait };
     }
 
     /// <summary>Finishes the record by writing it to another topic, or sets the wait before its next attempt.</summary>
@@ -89,7 +92,15 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
                 headers.Add(Header("timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)));
             }
 
-            await client.Producer.SendAsync(topic, record.Key, record.Value, headers, cancellation: stopping).ConfigureAwait(false);
+            if (isRetry && options.RetryTopics[_retryTopics[topic]] is { ScheduleTopic: not null } retry)
+            {
+                await ScheduleAsync(record, retry, headers, stopping).ConfigureAwait(false);
+            }
+            else
+            {
+                await client.Producer.SendAsync(topic, record.Key, record.Value, headers, cancellation: stopping).ConfigureAwait(false);
+            }
+
             return true;
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException || Causes.IsOutOfMemory(e))
@@ -97,6 +108,27 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
             NotSetAside(logger, record.TopicPartition, record.Offset, topic, e.Message);
             return false;
         }
+    }
+
+    private async Task ScheduleAsync(
+        ConsumedRecord<byte[], byte[]> record, RetryTopic retry, List<KeyValuePair<string, byte[]?>> headers, CancellationToken stopping)
+    {
+        var target = await client.Producer.FindScheduleTargetAsync(retry.ScheduleTopic!, stopping).ConfigureAwait(false);
+        if (target != retry.Name)
+        {
+            throw new ClientException(ErrorCode.InvalidTopicException, $"The schedule topic {retry.ScheduleTopic} delivers to {target}.");
+        }
+
+        if (record.Value is null)
+        {
+            // A schedule needs a value.
+            headers.Add(new(Retry + Tombstone, "true"u8.ToArray()));
+        }
+
+        // Each schedule has its own id, so that failed records of one key do not replace each other.
+        await client.ScheduleAsync(
+            retry.ScheduleTopic!, record.Key, record.Value ?? [], time.GetUtcNow() + retry.Delay, $"{Guid.CreateVersion7():N}", headers, stopping)
+            .ConfigureAwait(false);
     }
 
     [LoggerMessage(Level = LogLevel.Error,

@@ -3,6 +3,9 @@ namespace Milena.Client.Hosting;
 /// <summary>How a hosted consumer reads, and what it does with records whose processing fails.</summary>
 public sealed record HostedConsumerOptions
 {
+    private const int MaxDays = 10;
+    private const int MaxScheduledDays = 365;
+
     /// <summary>Null for the only client among the services.</summary>
     public object? ClientKey { get; init; }
 
@@ -79,24 +82,31 @@ public sealed record HostedConsumerOptions
         CheckTime(BatchWait, TimeSpan.Zero, nameof(BatchWait));
         CheckTime(HandlerTimeout, TimeSpan.FromTicks(1), nameof(HandlerTimeout));
         HashSet<string?> names = [.. topics, DeadLetterTopic];
-        foreach (var (name, delay) in RetryTopics)
+        foreach (var retry in RetryTopics)
         {
-            CheckTime(delay, TimeSpan.Zero, nameof(RetryTopics));
-            if (!names.Add(name))
+            CheckTime(retry.Delay, TimeSpan.Zero, nameof(RetryTopics), maxDays: retry.ScheduleTopic is null ? MaxDays : MaxScheduledDays);
+            if (!names.Add(retry.Name))
             {
-                throw new ArgumentException($"The retry topic '{name}' needs a name that no other topic of its consumer has.");
+                throw new ArgumentException($"The retry topic '{retry.Name}' needs a name that no other topic of its consumer has.");
             }
         }
 
-        static void CheckTime(TimeSpan? time, TimeSpan least, string name)
+        static void CheckTime(TimeSpan? time, TimeSpan least, string name, int maxDays = MaxDays)
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(time ?? least, least, name);
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(time ?? least, TimeSpan.FromDays(10), name);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(time ?? least, TimeSpan.FromDays(maxDays), name);
         }
     }
 }
 
 /// <summary>A topic in which failed records wait for their next attempt.</summary>
 /// <param name="Name">The topic. It must keep records for longer than <paramref name="Delay"/>, and must not be compacted.</param>
-/// <param name="Delay">How long a record waits after its failure, up to 10 days.</param>
-public sealed record RetryTopic(string Name, TimeSpan Delay);
+/// <param name="Delay">How long a record waits after its failure, up to 10 days; with a schedule topic, up to 365.</param>
+public sealed record RetryTopic(string Name, TimeSpan Delay)
+{
+    /// <summary>
+    /// A schedule topic whose target is <see cref="Name"/>. Failed records then wait there instead of in the consumer, and enter the retry topic
+    /// when they are due. Null for none. It needs Milena.
+    /// </summary>
+    public string? ScheduleTopic { get; init; }
+}

@@ -150,6 +150,21 @@ public sealed class MilenaClient : IAsyncDisposable
         CancellationToken cancellation = default) =>
         Producer.PostAsync(topic, key, value, keys ?? SerdeOf<TKey>(), values, headers, partition, timestamp, cancellation);
 
+    /// <inheritdoc cref="Producer.ScheduleAsync"/>
+    public ValueTask<RecordPosition> ScheduleAsync<TKey, TValue>(
+        string topic,
+        TKey? key,
+        TValue value,
+        DateTimeOffset deliverAt,
+        string? id = null,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        CancellationToken cancellation = default) =>
+        Producer.ScheduleAsync(topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), deliverAt, id, headers, cancellation);
+
+    /// <inheritdoc cref="Producer.CancelScheduleAsync"/>
+    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, CancellationToken cancellation = default) =>
+        Producer.CancelScheduleAsync(topic, key, SerdeOf<TKey>(), cancellation);
+
     /// <summary>Another producer, with a buffer and options of its own. To be disposed before this client.</summary>
     public Producer CreateProducer(ProducerOptions options) => new(_cluster, options);
 

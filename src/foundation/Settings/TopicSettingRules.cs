@@ -92,7 +92,7 @@ public static class TopicSettingRules
         long? Number(string name) => configs.TryGetValue(name, out var text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
     }
 
-    private static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
+    internal static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
         configs.TryGetValue(name, out var value) && bool.Parse(value);
 
     /// <summary>Rules that bind several settings of one topic. Values have passed <see cref="Check"/>.</summary>
@@ -108,7 +108,7 @@ public static class TopicSettingRules
                 + "set confluent.value.schema.validation or confluent.key.schema.validation to true as well";
         }
 
-        if (KeyIndexRules.CheckTogether(configs) is { } wrong)
+        if ((KeyIndexRules.CheckTogether(configs) ?? ScheduleSettingRules.Check(configs)) is { } wrong)
         {
             return wrong;
         }

@@ -34,9 +34,10 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
 
-        // A sink needs the forks to tell records apart, and may have no other right than to read them.
-        var isForks = resource is { ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting] };
-        var operation = isForks ? Operation.Describe : Operation.DescribeConfigs;
+        // A sink needs the forks to tell records apart, and may have no other right than to read them. So may a producer of schedules.
+        var isForClients =
+            resource is { ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting or Schedules.TargetSetting] };
+        var operation = isForClients ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Milena.Broker.Keys;
 using Milena.Broker.Transactions;
 using Milena.Coordinators.Runtime;
+using Milena.Metadata.Configs;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -44,6 +45,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
 
     private readonly WaitingBatches _waiting = new(broker);
     private readonly SchemaRequirements _requirements = new(broker);
+    private readonly ScheduleTopics _schedules = new();
 
     /// <summary>How an attempt to append ends: done (sent or rejected), or with the batch unchanged, because it needs something first.</summary>
     private enum Attempt { Done, NeedsTurn, NeedsVerification, NeedsSchemas }
@@ -146,6 +148,12 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         append.Bytes = length;
         append.RecordCount = hasHeader ? header.RecordCount : 0;
 
+        var target = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
+        if (target is not null && ScheduleCheck.Authorize(context, target) is { } denied)
+        {
+            return Reject(append, ErrorCode.TopicAuthorizationFailed, denied);
+        }
+
         var entry = Log.AnyTransaction;
         if (hasHeader && header.IsTransactional && transactions is not null)
         {
@@ -174,8 +182,10 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         }
 
         var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
-        IRecordCheck? check = settings.KeyIndex ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck) : schemaCheck;
+        var schemaCheck = _requirements.Of(target ?? leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
+        IRecordCheck? check = target is not null ? new ScheduleCheck(broker, leader.TopicPartition, target, schemaCheck, header, rules)
+            : settings.KeyIndex ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck)
+            : schemaCheck;
         var validation = BatchValidator.Validate(bytes.Span, check is null ? rules : rules with { RecordCheck = check });
         if (!validation.IsValid)
         {

@@ -34,12 +34,13 @@ internal static class NodeAuthorizer
         }
 
         var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));
-        return superUsers.FirstOrDefault(user => !user.Contains(':')) is { } vague
-            ? throw new StartupException($"'{vague}' in super.users has no type: write User:{vague}, with ; between several.")
-            : new MirrorAuthorizer(
-                new AccessPolicy(superUsers, settings.GetBool(AccessPolicy.AllowWithoutRuleSetting), auditTopic) { Directory = directory }
-                    .AuthorizerOf(() => metadata.Current.Access.Rules),
-                metadata,
-                auditTopic);
+        if (superUsers.FirstOrDefault(user => !user.Contains(':')) is { } vague)
+        {
+            throw new StartupException($"'{vague}' in super.users has no type: write User:{vague}, with ; between several.");
+        }
+
+        var rules = new AccessPolicy(superUsers, settings.GetBool(AccessPolicy.AllowWithoutRuleSetting), auditTopic) { Directory = directory }
+            .AuthorizerOf(() => metadata.Current.Access.Rules);
+        return new MirrorAuthorizer(new SchedulerAuthorizer(rules, metadata, auditTopic), metadata, auditTopic);
     }
 }

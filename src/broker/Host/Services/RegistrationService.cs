@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Protocol;
@@ -56,7 +57,7 @@ internal sealed class RegistrationService(
         BrokerRegistrationRequest.Feature[] tokens = configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 }
             ? [new() { Name = TokenDecisions.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 }]
             : [];
-        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature }
+        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature, ScheduleTopics.Feature }
             .Select(name => new BrokerRegistrationRequest.Feature { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
         return new BrokerRegistrationRequest
         {

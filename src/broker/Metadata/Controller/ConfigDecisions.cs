@@ -137,6 +137,11 @@ public static class AlterConfigsDecision
             }
         }
 
+        if (target.Type == ConfigResourceType.Topic && ScheduleSettingRules.CheckChange(current, altered) is { } rebound)
+        {
+            return (ErrorCode.InvalidConfig, rebound);
+        }
+
         if (target.Type == ConfigResourceType.Topic
             && (TopicSettingRules.CheckTogether(altered)
                 ?? TopicSettingRules.CheckTier(current, altered, context.Settings)

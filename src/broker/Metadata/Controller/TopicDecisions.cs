@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
@@ -60,7 +61,7 @@ public static class CreateTopicsDecision
                 $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
-        if (CheckConfigs(topic, context) is { } wrongConfig)
+        if ((CheckConfigs(topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics)) is { } wrongConfig)
         {
             return Rejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
         }
@@ -261,6 +262,12 @@ public static class CreatePartitionsDecision
         if (KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(request.Name))))
         {
             return (ErrorCode.PolicyViolation, $"{request.Name} has a key index, so its number of partitions cannot change: keys would move.");
+        }
+
+        if (ScheduleTopics.IsScheduleTopic(image, request.Name))
+        {
+            return (ErrorCode.PolicyViolation,
+                $"The number of partitions of the schedule topic {request.Name} cannot change: a cancel would miss its schedule.");
         }
 
         var current = topic.Partitions.Length;

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>Collects records into batches and sends them. Thread-safe.</summary>
-public sealed class Producer : IAsyncDisposable
+public sealed partial class Producer : IAsyncDisposable
 {
     private const int MaxRecognised = 5;
 
@@ -15,11 +15,13 @@ public sealed class Producer : IAsyncDisposable
     private readonly MemoryBudget _memory;
     private readonly Sender _sender;
     private readonly TransactionalId? _transactions;
+    private readonly ScheduleTargets _scheduleTargets;
     private volatile bool _isDisposed;
 
     internal Producer(ClusterLink cluster, ProducerOptions options)
     {
         (_cluster, _options) = (cluster, options);
+        _scheduleTargets = new ScheduleTargets(cluster);
         if (_options.Idempotent && _options.Acks != -1)
         {
             throw new ArgumentException(

@@ -1,0 +1,147 @@
+using System.Globalization;
+using System.Text;
+using Milena.Metadata.Configs;
+using Milena.Model;
+using Milena.Network;
+using Milena.Security;
+
+namespace Milena.Broker.Producing;
+
+/// <summary>Checks the records of one batch for a schedule topic, so that the producer learns at once what could not be delivered later.</summary>
+internal sealed class ScheduleCheck : IRecordCheck
+{
+    /// <summary>An upper bound for the lengths and deltas of one record.</summary>
+    private const int RecordOverheadBytes = 32;
+
+    private static readonly byte[] AtHeader = Encoding.ASCII.GetBytes(Schedules.AtHeader);
+    private static readonly byte[] AfterHeader = Encoding.ASCII.GetBytes(Schedules.AfterHeader);
+    private static readonly byte[] KeyHeader = Encoding.ASCII.GetBytes(Schedules.KeyHeader);
+
+    private readonly int _partition;
+    private readonly int _partitions;
+    private readonly string _target;
+    private readonly string? _targetProblem;
+    private readonly int _targetMaxBytes;
+    private readonly bool _targetNeedsKeys;
+    private readonly SchemaCheck? _targetSchemas;
+    private readonly long _nowMs;
+
+    /// <summary>Null if the broker's time replaces the timestamps.</summary>
+    private readonly long? _baseTimestampMs;
+
+    public ScheduleCheck(
+        BrokerContext broker, TopicPartition partition, string target, SchemaCheck? targetSchemas, in RecordBatchHeader header, in BatchRules rules)
+    {
+        var image = broker.Image;
+        _partition = partition.Partition;
+        _partitions = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
+        _target = target;
+        _targetProblem = ScheduleTopics.FindTargetProblem(image, target);
+        _targetMaxBytes = int.Parse(broker.Configs.TopicValue(image, target, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        _targetNeedsKeys = broker.Configs.TopicValue(image, target, "cleanup.policy")!.Contains("compact", StringComparison.Ordinal);
+        _targetSchemas = targetSchemas;
+        _nowMs = rules.NowMs;
+        _baseTimestampMs = rules.TimestampType == TimestampType.LogAppendTime ? null : header.BaseTimestamp;
+    }
+
+    /// <summary>The scheduler writes with its own rights, so a schedule needs those of a direct write. So does a cancel.</summary>
+    /// <returns>Null if the client may write to the target.</returns>
+    public static string? Authorize(RequestContext context, string target) => context.Allows(Operation.Write, Resource.Topic(target))
+        ? null
+        : $"Writing to a schedule topic also needs the permission to write to its target, {target}.";
+
+    public string? FindProblem(in RecordView record)
+    {
+        if (FindKeyProblem(record) is { } wrongKey)
+        {
+            return wrongKey;
+        }
+
+        var delivered = record;
+        var (times, dueMs) = (0, 0L);
+        var headers = record.Headers;
+        while (headers.TryRead(out var name, out var hasValue, out var value))
+        {
+            if (name.SequenceEqual(KeyHeader))
+            {
+                delivered = record with { HasKey = hasValue, Key = value };
+            }
+            else if (name.SequenceEqual(AtHeader) || name.SequenceEqual(AfterHeader))
+            {
+                times++;
+                if (ReadDue(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } wrongTime)
+                {
+                    return wrongTime;
+                }
+            }
+        }
+
+        if (!record.HasValue)
+        {
+            return times == 0 ? null : "A record without a value cancels its schedule at once, and cannot have a delivery time.";
+        }
+
+        if (times != 1)
+        {
+            return $"A schedule needs one header {Schedules.AtHeader} or {Schedules.AfterHeader}, and this record has {times}.";
+        }
+
+        return Schedules.IsTooFar(dueMs, _nowMs)
+            ? $"A record can be scheduled at most {Schedules.MaxDelayDays} days ahead."
+            : FindDeliveryProblem(delivered);
+    }
+
+    private string? FindKeyProblem(in RecordView record)
+    {
+        if (!record.HasKey)
+        {
+            return "A schedule needs a key, which names it.";
+        }
+
+        if (record.Key.Length > Schedules.MaxKeyBytes)
+        {
+            return $"The key of a schedule may have {Schedules.MaxKeyBytes} bytes, and this one has {record.Key.Length}.";
+        }
+
+        // A cancel in another partition than its schedule would have no effect.
+        var expected = Murmur2Hash.PartitionOf(record.Key, _partitions);
+        return expected == _partition
+            ? null
+            : $"This key belongs in partition {expected} of the schedule topic, not in {_partition}. Use the partitioner of Kafka's Java client; "
+                + "with librdkafka, set partitioner=murmur2_random.";
+    }
+
+    private string? ReadDue(bool isAt, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)
+    {
+        if (isAt)
+        {
+            return Schedules.TryParseAt(text, out dueMs)
+                ? null
+                : $"{Schedules.AtHeader} must be text: milliseconds since 1970, or a time with its offset, such as 2030-01-31T08:00:00Z.";
+        }
+
+        var timestampMs = _baseTimestampMs + timestampDelta ?? _nowMs;
+        return !Schedules.TryParseAfter(text, timestampMs, out dueMs)
+            ? $"{Schedules.AfterHeader} must be text: a whole number with the unit ms, s, m, h or d, such as 30s."
+            : timestampMs < 0 ? $"{Schedules.AfterHeader} counts from the record's timestamp, and this record has none."
+            : null;
+    }
+
+    private string? FindDeliveryProblem(in RecordView delivered)
+    {
+        if (_targetProblem is not null)
+        {
+            return _targetProblem;
+        }
+
+        if (_targetNeedsKeys && !delivered.HasKey)
+        {
+            return $"The target topic {_target} is compacted, so {Schedules.KeyHeader} needs a value.";
+        }
+
+        var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length + delivered.RawHeaders.Length;
+        return bytes > _targetMaxBytes
+            ? $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({_targetMaxBytes}) of the target topic {_target}."
+            : _targetSchemas?.FindProblem(delivered);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Protocol;
+
+namespace Milena.Metadata.Configs;
+
+/// <summary>Finds the schedule topics of an image, and remembers them until a setting changes. Thread-safe.</summary>
+public sealed class ScheduleTopics
+{
+    /// <summary>The feature by which a broker registers that it checks the records of schedule topics.</summary>
+    public const string Feature = "milena.schedules";
+
+    private volatile Snapshot? _snapshot;
+
+    private sealed record Snapshot(
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs, FrozenDictionary<string, string> Targets);
+
+    /// <summary>The target of each schedule topic.</summary>
+    public FrozenDictionary<string, string> TargetsIn(MetadataImage image)
+    {
+        if (_snapshot is not { } snapshot || !ReferenceEquals(snapshot.Configs, image.Configs))
+        {
+            _snapshot = snapshot = new Snapshot(image.Configs, image.Configs
+                .Where(config => config.Key.Type == ConfigResourceType.Topic && config.Value.ContainsKey(Schedules.TargetSetting))
+                .ToFrozenDictionary(config => config.Key.Name, config => config.Value[Schedules.TargetSetting]));
+        }
+
+        return snapshot.Targets;
+    }
+
+    public static bool IsPaused(MetadataImage image, string topic) => IsTrue(image, topic, Schedules.PausedSetting);
+
+    /// <returns>Why a topic takes no delivered record now; null if it does.</returns>
+    public static string? FindTargetProblem(MetadataImage image, string target) =>
+        image.FindTopic(target) is not { } topic ? $"The target topic {target} does not exist."
+        : image.Mirrors.Find(topic.Id) is { IsReadOnly: true } ? $"The target topic {target} is the read-only copy of a mirror."
+        : IsTrue(image, target, KeyIndexes.ConditionalOnlySetting) ? $"The target topic {target} takes only conditional appends."
+        : IsScheduleTopic(image, target) ? $"The target topic {target} is itself a schedule topic."
+        : null;
+
+    /// <summary>Checks a new topic's place among the others. Its target may be created later, so that tools can create topics in any order.</summary>
+    /// <param name="serviceTopics">The topics in which the cluster's services keep their state.</param>
+    /// <returns>Null if the topic may be created.</returns>
+    internal static string? CheckNew(MetadataImage image, CreateTopicsRequest.CreatableTopic created, IReadOnlyCollection<string> serviceTopics)
+    {
+        var topic = created.Name;
+        if (created.Configs.Find(config => config.Name == Schedules.TargetSetting)?.Value is not { } target)
+        {
+            return null;
+        }
+
+        if (Array.Find([topic, target], name => TopicNames.IsInternal(name) || serviceTopics.Contains(name)) is { } reserved)
+        {
+            return $"The topic {reserved} belongs to the cluster, and can be neither a schedule topic nor its target.";
+        }
+
+        if (target == topic || IsScheduleTopic(image, target) || new ScheduleTopics().TargetsIn(image).Values.Contains(topic))
+        {
+            return "The target of a schedule topic cannot itself be a schedule topic.";
+        }
+
+        return image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Feature)) is { } earlier
+            ? $"{Schedules.TargetSetting} cannot be set while broker {earlier.Id} runs an earlier version."
+            : null;
+    }
+
+    internal static bool IsScheduleTopic(MetadataImage image, string topic) =>
+        image.ConfigOf(ConfigResource.Topic(topic)).ContainsKey(Schedules.TargetSetting);
+
+    private static bool IsTrue(MetadataImage image, string topic, string setting) =>
+        image.ConfigOf(ConfigResource.Topic(topic)).TryGetValue(setting, out var value) && bool.Parse(value);
+}

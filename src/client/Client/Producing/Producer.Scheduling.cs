@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Text;
+using Milena.Model;
+
+namespace Milena.Client;
+
+public sealed partial class Producer
+{
+    /// <summary>Sends one record to a schedule topic, from which the cluster delivers it to that topic's target at a given time.</summary>
+    /// <param name="topic">A topic with the setting <c>milena.schedule.target</c>.</param>
+    /// <param name="keys">Writes the key. Like <paramref name="values"/>, it is called with the name of the target.</param>
+    /// <param name="deliverAt">At most 366 days ahead. A time that has passed delivers the record at once.</param>
+    /// <param name="id">Names the schedule; null for the key. A schedule replaces the waiting one of its name.</param>
+    /// <returns>Completes with the record's place in the schedule topic when it is acknowledged.</returns>
+    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
+    public ValueTask<RecordPosition> ScheduleAsync<TKey, TValue>(
+        string topic,
+        TKey? key,
+        TValue value,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        DateTimeOffset deliverAt,
+        string? id = null,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        CancellationToken cancellation = default)
+    {
+        if (value is null)
+        {
+            throw new ArgumentNullException(nameof(value), "A record without a value cannot be scheduled, because it cancels a schedule.");
+        }
+
+        var dueMs = Math.Max(Schedules.ToDueMs(deliverAt), Schedules.MinEpochMs);
+        headers = [.. headers ?? [], new(Schedules.AtHeader, Encoding.ASCII.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture)))];
+        return SendToScheduleTopicAsync(topic, key, value, keys, values, id, headers, cancellation);
+    }
+
+    /// <summary>Cancels a waiting schedule. Nothing happens if there is none, or if it was delivered.</summary>
+    /// <param name="key">The key of the schedule, or its id if it has one.</param>
+    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
+    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation = default) =>
+        SendToScheduleTopicAsync(topic, key, value: null, keys, Serdes.For<byte[]>(), id: null, headers: null, cancellation);
+
+    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
+    internal async Task<string> FindScheduleTargetAsync(string topic, CancellationToken cancellation) =>
+        (await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false)).Target;
+
+    private ValueTask<RecordPosition> SendToScheduleTopicAsync<TKey, TValue>(
+        string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, string? id,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
+    {
+        var accumulator = AccumulatorOf(topic);
+        var activity = StartSending(topic, ref headers);
+        return End(activity, new ValueTask<RecordPosition>(AppendAndWaitAsync(accumulator, MakeScheduleAsync(), cancellation)));
+
+        async Task<OwnedRecord> MakeScheduleAsync()
+        {
+            var (target, partitions) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
+            var preparing = PreparationOf(target, key, value, keys, values, headers, cancellation) ?? Task.CompletedTask;
+            var record = await MakeAsync(preparing, target, key, value, keys, values, headers, partition: null, TimeOf(null), isPosted: false)
+                .ConfigureAwait(false);
+            if (id is not null)
+            {
+                record = record with { Key = Encoding.UTF8.GetBytes(id), Headers = [.. record.Headers!, new(Schedules.KeyHeader, record.Key)] };
+            }
+
+            // The broker accepts no other partition, whatever this producer's partitioner is.
+            return record with { Partition = Murmur2Hash.PartitionOf(record.Key, partitions) };
+        }
+    }
+}

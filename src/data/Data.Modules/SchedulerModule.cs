@@ -1,0 +1,15 @@
+using Milena.Host.Modules;
+
+namespace Milena.Data.Modules;
+
+/// <summary>Delayed delivery, on nodes with the broker role.</summary>
+public sealed class SchedulerModule : NodeModule
+{
+    public override void AddTo(NodeContext node)
+    {
+        if (node.Broker is { } broker)
+        {
+            node.Add(new SchedulerMetrics(node.Add(new SchedulerService(node, broker))));
+        }
+    }
+}

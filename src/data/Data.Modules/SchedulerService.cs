@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Host;
+using Milena.Host.Modules;
+using Milena.Host.Services;
+using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
+using Milena.Model;
+using Milena.Scheduler;
+
+namespace Milena.Data.Modules;
+
+/// <summary>Runs a scheduler for each schedule partition that this broker leads. Nothing runs until the cluster has a schedule topic.</summary>
+public sealed partial class SchedulerService : INodeService
+{
+    private readonly NodeContext _node;
+    private readonly LocalBroker _broker;
+    private readonly string _folder;
+    private readonly ScheduleTopics _topics = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+
+    /// <summary>Created at first use, so that other nodes do not load the scheduler.</summary>
+    private volatile ConcurrentDictionary<Leadership, PartitionScheduler>? _schedulers;
+    private Task? _running;
+
+    internal SchedulerService(NodeContext node, LocalBroker broker)
+    {
+        (_node, _broker) = (node, broker);
+        _folder = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
+    }
+
+    /// <param name="Epoch">A new epoch gets a new scheduler, because the log may have been truncated in between.</param>
+    private sealed record Leadership(SchedulePartition Partition, int Epoch);
+
+    public string Name => "scheduler";
+
+    /// <summary>The status of each partition whose schedules this node delivers.</summary>
+    public IReadOnlyList<ScheduleStatus> ReadStatus() => [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        // A killed node leaves its indexes behind.
+        if (Directory.Exists(_folder))
+        {
+            Directory.Delete(_folder, recursive: true);
+        }
+
+        _broker.Metadata.ObserveAll(change => StartIfNeeded(change.Image));
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Schedulers end while the broker still serves them, so that they leave no transaction open.</summary>
+    public async Task DrainAsync()
+    {
+        Task running;
+        lock (_gate)
+        {
+            running = _running ??= Task.CompletedTask;
+        }
+
+        await _stopping.CancelAsync();
+        await running;
+        if (_schedulers is not null)
+        {
+            await EndAllExceptAsync([]);
+        }
+    }
+
+    public Task StopAsync() => DrainAsync();
+
+    private void StartIfNeeded(MetadataImage image)
+    {
+        lock (_gate)
+        {
+            if (_running is null && _topics.TargetsIn(image).Count > 0)
+            {
+                _running = SupervisedLoop.Restarts((error, pause) => Failed(_node.Log, pause, error)).Start(RunAsync, _stopping.Token);
+            }
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        var schedulers = _schedulers ??= new();
+        while (true)
+        {
+            var changed = _broker.Metadata.NextChange();
+            var led = FindLed(_broker.Metadata.Current);
+            await EndAllExceptAsync(led);
+            foreach (var leadership in led.Where(leadership => !schedulers.ContainsKey(leadership)))
+            {
+                schedulers[leadership] = Start(leadership.Partition);
+            }
+
+            await changed.WaitAsync(_stopping.Token);
+        }
+    }
+
+    /// <summary>The read-only copy of a mirror gets no scheduler: its source delivers, until the cutover.</summary>
+    private HashSet<Leadership> FindLed(MetadataImage image) =>
+    [
+        .. from binding in _topics.TargetsIn(image)
+           let topic = image.FindTopic(binding.Key)
+           where topic is not null && image.Mirrors.Find(topic.Id) is not { IsReadOnly: true }
+           from partition in topic.Partitions.Index()
+           where partition.Item.Leader == _broker.NodeId
+           select new Leadership(new(new TopicPartition(topic.Name, partition.Index), topic.Id, binding.Value), partition.Item.LeaderEpoch),
+    ];
+
+    private Task EndAllExceptAsync(HashSet<Leadership> kept) => Task.WhenAll(_schedulers!.Keys.Except(kept).Select(
+        leadership => _schedulers.TryRemove(leadership, out var scheduler) ? scheduler.DisposeAsync().AsTask() : Task.CompletedTask));
+
+    private PartitionScheduler Start(SchedulePartition partition) =>
+        new(partition, Connect, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _folder, () => FindObstacle(partition));
+
+    private MilenaClient Connect(ClientOptions options)
+    {
+        var (transport, address) = _broker.Reach(NodeContext.RequesterOf(SchedulerAuthorizer.ServiceName));
+        return MilenaClient.Connect(transport, address, options);
+    }
+
+    private string? FindObstacle(SchedulePartition partition)
+    {
+        var image = _broker.Metadata.Current;
+        return ScheduleTopics.IsPaused(image, partition.Source.Topic)
+            ? $"Delivery is paused by {Schedules.PausedSetting}."
+            : ScheduleTopics.FindTargetProblem(image, partition.Target);
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "The schedulers cannot follow the metadata. The next attempt begins in {Pause}")]
+    private static partial void Failed(ILogger logger, TimeSpan pause, Exception error);
+}

@@ -1,0 +1,195 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Scheduler;
+
+/// <summary>One partition of a schedule topic, and the topic to which its records are delivered.</summary>
+public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target);
+
+/// <param name="Pending">The schedules that are neither delivered nor cancelled.</param>
+/// <param name="Overdue">Those of them that are more than a second late, or that the target has rejected.</param>
+/// <param name="Lateness">How long the earliest of them has been due; zero if none is.</param>
+/// <param name="Delivered">Counted since this scheduler started.</param>
+/// <param name="Problem">Why schedules are not delivered; null if no reason is known.</param>
+public sealed record ScheduleStatus(TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem);
+
+/// <summary>Delivers the schedules of one partition when they are due, until it is disposed.</summary>
+/// <remarks>A failed transaction is tried again. After any other failure, the index is built again from the topic.</remarks>
+public sealed partial class PartitionScheduler : IAsyncDisposable
+{
+    private const int MaxBatchRecords = 2000;
+    private const long OverdueAfterMs = 1000;
+
+    /// <summary>Bounds the rate of small transactions.</summary>
+    private const long MinIntervalMs = 10;
+
+    /// <summary>Bounds every wait, because the clock may be set and an obstacle may go.</summary>
+    private const long MaxWaitMs = 250;
+
+    private const long MinRetryMs = 1000;
+    private const long MaxRetryMs = 60_000;
+
+    /// <summary>How long a scheduler that is disposed tries to abort its transaction. Its successor aborts it otherwise.</summary>
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly SchedulePartition _partition;
+    private readonly Func<ClientOptions, MilenaClient> _connect;
+    private readonly ClientOptions _options;
+    private readonly string _indexPath;
+    private readonly Func<string?> _findObstacle;
+    private readonly ILogger _logger;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Task _running;
+    private volatile ScheduleIndex? _index;
+    private volatile string? _failure;
+    private volatile string? _rejection;
+    private long _delivered;
+    private int _batchRecords = MaxBatchRecords;
+    private bool _isTurnOfRetries;
+
+    /// <param name="connect">Creates a client with the given options. The scheduler disposes it.</param>
+    /// <param name="options">The base of those options, with the clock that decides what is due.</param>
+    /// <param name="folder">Where the index is kept.</param>
+    /// <param name="findObstacle">Says why nothing may be delivered now, or returns null. It is called often, and from any thread.</param>
+    public PartitionScheduler(
+        SchedulePartition partition, Func<ClientOptions, MilenaClient> connect, ClientOptions options, string folder, Func<string?> findObstacle)
+    {
+        (_partition, _connect, _findObstacle) = (partition, connect, findObstacle);
+        _options = options with
+        {
+            AllowTopicCreation = false,
+            // A transaction that follows another closely is rejected until the markers are written, which takes a few milliseconds.
+            RetryBackoff = TimeSpan.FromMilliseconds(2),
+            CallTimeout = TimeSpan.FromSeconds(15),
+            // The target may get more partitions.
+            MetadataMaxAge = TimeSpan.FromSeconds(10),
+        };
+        _indexPath = Path.Combine(folder, $"{partition.TopicId:N}-{partition.Source.Partition}.db");
+        _logger = options.Logs.CreateLogger("Milena.Scheduler");
+        _running = SupervisedLoop.Restarts(Fail).Start(RunAsync, _stopping.Token);
+    }
+
+    private long NowMs => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Counts the schedules. It takes time in proportion to the overdue ones.</summary>
+    public ScheduleStatus ReadStatus()
+    {
+        var nowMs = NowMs;
+        var counts = _index?.Count(nowMs - OverdueAfterMs);
+        var (pending, overdue, earliestMs) = counts ?? (0, 0, null);
+        var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
+        var problem = _findObstacle() ?? _failure ?? (counts is null ? "The schedules are being read." : overdue > 0 ? _rejection : null);
+        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, Interlocked.Read(ref _delivered), problem);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync();
+        await _running;
+        _stopping.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        var stopping = _stopping.Token;
+        using var index = new ScheduleIndex(_indexPath);
+        await using var client = _connect(_options);
+        using var closing = new CancellationTokenSource();
+        await using var abort = closing.Token.Register(() => _ = client.AbortAsync());
+        await using var stop = stopping.Register(() => closing.CancelAfter(CloseTimeout));
+        await using var reader = new ScheduleReader(client, _partition, index, _logger);
+        await using var delivery = new Delivery(client, _partition, reader, index);
+        await delivery.TakeOverAsync(stopping);
+        await reader.ReadToEndAsync(stopping);
+        (_index, _failure) = (index, null);
+        for (var pause = Task.CompletedTask; !stopping.IsCancellationRequested;)
+        {
+            if (pause.IsCompleted && index.NextMs() <= NowMs)
+            {
+                pause = Delay(_findObstacle() is null ? await DeliverAsync(index, delivery, stopping) : MaxWaitMs, stopping);
+            }
+
+            await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(index.NextMs(), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
+        }
+    }
+
+    /// <returns>The milliseconds to wait before the next transaction.</returns>
+    private async Task<long> DeliverAsync(ScheduleIndex index, Delivery delivery, CancellationToken stopping)
+    {
+        var began = _options.Time.GetTimestamp();
+        var schedules = ReadBatch(index);
+        if (schedules.Count == 0)
+        {
+            return MinIntervalMs;
+        }
+
+        DeliveryResult result;
+        try
+        {
+            result = await delivery.DeliverAsync(schedules, stopping);
+        }
+        catch (ClientException e) when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
+        {
+            // The transaction may have been committed. The next one would then find its tombstones, and abort.
+            Fail(e, TimeSpan.FromMilliseconds(MinRetryMs));
+            return MinRetryMs;
+        }
+
+        _failure = null;
+        if (result.IsCommitted)
+        {
+            index.Apply(schedules.Select(schedule => (schedule.Key, (Schedule?)null)));
+            Interlocked.Add(ref _delivered, schedules.Count);
+            _batchRecords = Math.Min(MaxBatchRecords, 2 * _batchRecords);
+        }
+        else if (result.Rejected.Count > 0)
+        {
+            Postpone(index, result.Rejected);
+        }
+        else
+        {
+            // A smaller transaction is less likely to be overtaken, so deliveries continue while due schedules are replaced all the time.
+            _batchRecords = Math.Max(1, schedules.Count / 2);
+        }
+
+        return MinIntervalMs - (long)_options.Time.GetElapsedTime(began).TotalMilliseconds;
+    }
+
+    /// <summary>Rejected schedules have transactions of their own, in turn with the others, so that they neither abort nor starve those.</summary>
+    private List<Schedule> ReadBatch(ScheduleIndex index)
+    {
+        _isTurnOfRetries = !_isTurnOfRetries;
+        List<Schedule> Read(bool retries) => retries ? index.ReadRetries(NowMs, _batchRecords) : index.ReadDue(NowMs, _batchRecords);
+        return Read(_isTurnOfRetries) is { Count: > 0 } schedules ? schedules : Read(!_isTurnOfRetries);
+    }
+
+    /// <summary>Each schedule waits as long again as it is late, which doubles its pauses.</summary>
+    private void Postpone(ScheduleIndex index, IReadOnlyList<(Schedule Schedule, string Reason)> rejected)
+    {
+        var nowMs = NowMs;
+        index.Postpone(rejected.Select(entry => (entry.Schedule, nowMs + Math.Clamp(nowMs - entry.Schedule.DueMs, MinRetryMs, MaxRetryMs))));
+        var (first, reason) = rejected[0];
+        _rejection = $"The schedule at offset {first.Offset} was rejected. {reason}";
+        Rejected(_logger, _partition.Source, rejected.Count, first.Offset, reason);
+    }
+
+    private Task Delay(long milliseconds, CancellationToken stopping) =>
+        Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, milliseconds)), _options.Time, stopping);
+
+    private void Fail(Exception error, TimeSpan pause)
+    {
+        _failure = error.Message;
+        if (!_stopping.IsCancellationRequested)
+        {
+            Failed(_logger, _partition.Source, error.Message, pause, error is ClientException ? null : error);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: schedules cannot be delivered: {Reason} The next attempt begins in {Pause}")]
+    private static partial void Failed(ILogger logger, TopicPartition partition, string reason, TimeSpan pause, Exception? error);
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "{Partition}: the target has rejected {Count} schedule(s), which stay pending. The first is at offset {Offset}: {Reason}")]
+    private static partial void Rejected(ILogger logger, TopicPartition partition, int count, long offset, string reason);
+}

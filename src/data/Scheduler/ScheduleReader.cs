@@ -1,0 +1,105 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Scheduler;
+
+/// <summary>Applies the committed records of a schedule partition to its index, from the beginning on, and only while it is called.</summary>
+internal sealed partial class ScheduleReader : IAsyncDisposable
+{
+    private static readonly ConsumerOptions Reading = new()
+    {
+        ReadCommitted = true,
+        OffsetReset = OffsetReset.None,
+        MaxBatchRecords = 2000,
+        MaxWaitingBytes = 4 << 20,
+    };
+
+    private readonly MilenaClient _client;
+    private readonly SchedulePartition _partition;
+    private readonly ScheduleIndex _index;
+    private readonly ILogger _logger;
+    private readonly Consumer<byte[], byte[]> _consumer;
+    private readonly CancellationTokenSource _ending = new();
+    private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _polling;
+
+    /// <summary>All committed records below this offset are applied.</summary>
+    private long _position;
+
+    public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger)
+    {
+        (_client, _partition, _index, _logger) = (client, partition, index, logger);
+        _consumer = client.CreateConsumer<byte[], byte[]>(options: Reading);
+        _consumer.Assign(partition.Source);
+        _consumer.SeekToBeginning(partition.Source);
+    }
+
+    /// <summary>Applies one fetch, or returns without one when <paramref name="timeout"/> completes.</summary>
+    /// <exception cref="ClientException">The partition cannot be read.</exception>
+    public async Task ReadAsync(Task timeout)
+    {
+        var polling = _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
+        await Task.WhenAny(polling, timeout);
+        if (!polling.IsCompleted)
+        {
+            return;
+        }
+
+        _polling = null;
+        var records = await polling;
+        ThrowIfReplaced();
+        if (records.Count > 0)
+        {
+            _index.Apply(records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record))));
+        }
+
+        _position = _consumer.Position(_partition.Source) ?? _position;
+    }
+
+    /// <summary>Applies all records below an offset. That waits for the transactions that are open there.</summary>
+    public async Task ReadUpToAsync(long offset, CancellationToken cancellation)
+    {
+        var cancelled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var registration = cancellation.Register(cancelled.SetResult);
+        while (_position < offset)
+        {
+            await ReadAsync(cancelled.Task);
+            cancellation.ThrowIfCancellationRequested();
+        }
+    }
+
+    public async Task ReadToEndAsync(CancellationToken cancellation) =>
+        await ReadUpToAsync((await _consumer.EndOffsetsAsync([_partition.Source], cancellation))[_partition.Source], cancellation);
+
+    /// <summary>A client follows a topic's name. The records of a new topic with that name may be authorized for another target.</summary>
+    /// <exception cref="TopicReplacedException">The client uses another topic under the name.</exception>
+    public void ThrowIfReplaced()
+    {
+        if (_client.Cluster.View.Topics.TryGetValue(_partition.Source.Topic, out var topic) && topic.Id != _partition.TopicId)
+        {
+            throw new TopicReplacedException(topic.Name);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ending.CancelAsync();
+        await (_polling ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _consumer.DisposeAsync();
+        _ending.Dispose();
+    }
+
+    private Schedule? ScheduleOf(ConsumedRecord<byte[], byte[]> record)
+    {
+        var schedule = Schedule.Of(record);
+        if (schedule is null && record.HasValue)
+        {
+            NoSchedule(_logger, record.TopicPartition, record.Offset);
+        }
+
+        return schedule;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}, offset {Offset}: the record has no valid delivery time, and is not delivered")]
+    private static partial void NoSchedule(ILogger logger, TopicPartition partition, long offset);
+}

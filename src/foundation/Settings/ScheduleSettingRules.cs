@@ -1,0 +1,52 @@
+using System.Globalization;
+using Milena.Model;
+
+namespace Milena.Settings;
+
+/// <summary>What the settings of a schedule topic must be, so that no schedule is lost, repeated, or delivered unchecked.</summary>
+public static class ScheduleSettingRules
+{
+    /// <summary>A scheduler that reads a schedule must still find its tombstone, however long the reading takes.</summary>
+    private const long MinDeleteRetentionMs = 3_600_000;
+
+    private static readonly string[] OfTarget =
+        ["confluent.key.schema.validation", "confluent.value.schema.validation", KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
+
+    /// <param name="configs">All settings of a topic. Values have passed <see cref="TopicSettingRules.Check"/>.</param>
+    /// <returns>Null if they fit together.</returns>
+    public static string? Check(IReadOnlyDictionary<string, string> configs)
+    {
+        if (!configs.TryGetValue(Schedules.TargetSetting, out var target))
+        {
+            return TopicSettingRules.IsTrue(configs, Schedules.PausedSetting)
+                ? $"{Schedules.PausedSetting} has no effect on a topic without {Schedules.TargetSetting}."
+                : null;
+        }
+
+        if (!TopicNames.TryValidate(target, out var wrongName))
+        {
+            return $"{Schedules.TargetSetting} must name a topic. {wrongName}";
+        }
+
+        if (SettingDefinition.SplitList(configs.GetValueOrDefault("cleanup.policy", "")) is not ["compact"])
+        {
+            return "A schedule topic needs cleanup.policy=compact, because retention would delete schedules that still wait.";
+        }
+
+        if (configs.TryGetValue("delete.retention.ms", out var kept) && long.Parse(kept, CultureInfo.InvariantCulture) < MinDeleteRetentionMs)
+        {
+            return $"A schedule topic needs a delete.retention.ms of at least {MinDeleteRetentionMs}: tombstones mark its delivered schedules.";
+        }
+
+        return Array.Find(OfTarget, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced
+            ? $"{misplaced} cannot be set on a schedule topic. Its records are checked by the settings of its target."
+            : null;
+    }
+
+    /// <summary>Each record was authorized and checked for the target that its topic had when it was written, so the target never changes.</summary>
+    /// <returns>Null if the target stays as it is.</returns>
+    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs) =>
+        before.GetValueOrDefault(Schedules.TargetSetting) == configs.GetValueOrDefault(Schedules.TargetSetting)
+            ? null
+            : $"{Schedules.TargetSetting} is set when a topic is created, and cannot be added, changed or removed later. Create another topic.";
+}
