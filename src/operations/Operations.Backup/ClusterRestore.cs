@@ -26,12 +26,13 @@ public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOn
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
     /// <summary>
-    /// Topic settings that could refuse restored records or change their timestamps. They are applied after the records are written.
+    /// Topic settings that could refuse, deliver or change restored records. They are applied after the records are written.
     /// </summary>
     private static readonly string[] SetLast =
         [
             TimestampType,
             LargestBatch,
+            Schedules.PausedSetting,
             "message.timestamp.before.max.ms",
             "message.timestamp.after.max.ms",
             "message.timestamp.difference.max.ms",
@@ -236,10 +237,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         {
             Configs = topic.Configs!.Where(setting => !SetLast.Contains(setting.Key))
                 .Concat(limits)
+                .Concat(Pausing(topic))
                 .Append(new(TimestampType, "CreateTime"))
                 .Append(new(LargestBatch, $"{Producing.MaxRequestBytes}"))
                 .ToDictionary()
         };
+
+    /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
+    private static KeyValuePair<string, string>[] Pausing(NewTopic topic) =>
+        topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
     private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits)
     {
@@ -249,7 +255,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return
         [
             .. changes,
-            .. limits.Select(limit => limit.Key)
+            .. limits.Concat(Pausing(topic)).Select(limit => limit.Key)
                 .Concat([TimestampType, LargestBatch])
                 .Where(name => !topic.Configs!.ContainsKey(name))
                 .Select(ConfigChange.Reset)
