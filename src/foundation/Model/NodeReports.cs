@@ -20,11 +20,14 @@ public static class NodeReports
     /// <summary>The node's traffic, CPU time and memory since its start.</summary>
     public const string Usage = "milena.report.usage";
 
+    /// <summary>The pending and overdue records of the schedule partitions that the node leads.</summary>
+    public const string Schedules = "milena.report.schedules";
+
     /// <summary>A setting's value has at most 32,767 bytes.</summary>
     private const int PieceLength = 30_000;
 
     /// <summary>The names of all reports.</summary>
-    public static IReadOnlyList<string> All { get; } = [Node, Connectors, Queries, Usage];
+    public static IReadOnlyList<string> All { get; } = [Node, Connectors, Queries, Usage, Schedules];
 
     /// <summary>The settings that carry a report: <c>NAME.0</c>, <c>NAME.1</c> and so on.</summary>
     /// <param name="text">In ASCII.</param>

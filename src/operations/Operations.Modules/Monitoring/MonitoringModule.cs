@@ -1,3 +1,4 @@
+using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
@@ -29,7 +30,8 @@ public sealed class MonitoringModule : NodeModule
 
         var settings = node.Configuration.SettingsOf<AlertSettings>();
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
-        node.Add(new NodeReporter(() => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage));
+        node.Add(new NodeReporter(
+            () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage, node.Find<SchedulerService>()));
         var alerts = node.Add(new AlertsService(settings, node, () => broker.Quorum, node.Time, node.Log));
         if (node.Configuration.HasMetrics)
         {

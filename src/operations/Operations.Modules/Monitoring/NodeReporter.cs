@@ -1,8 +1,10 @@
+using Milena.Data.Modules;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
+using Milena.Operations.Topics;
 using Milena.Replication;
 
 namespace Milena.Operations.Modules.Monitoring;
@@ -12,7 +14,7 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <param name="work">Asks this node's own services.</param>
 internal sealed class NodeReporter(
     Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates, ReplicaHost replicas, Func<QuorumStatus> quorum, WorkService work,
-    LagLimits limits, UsageRecorder usage) : INodeReports
+    LagLimits limits, UsageRecorder usage, SchedulerService? scheduler) : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
@@ -24,6 +26,8 @@ internal sealed class NodeReporter(
         NodeReports.Queries => NodeReport.Write((await work.Reader.QueriesAsync(CancellationToken.None)).Select(QueryFacts.Of)
             .Select(query => query with { Condition = Reported(query.Condition) })),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
+        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(status => new ScheduleFacts(
+            status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem))),
         _ => NodeReport.Write(new NodeReport
         {
             Certificates = [.. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End))],
