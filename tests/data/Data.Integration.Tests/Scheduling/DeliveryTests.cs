@@ -1,0 +1,200 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client;
+using Milena.Client.Hosting;
+using Milena.Host.Metrics;
+using Milena.Metrics;
+using Milena.Model;
+using Milena.Support;
+using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
+
+namespace Milena.Data.Integration.Tests.Scheduling;
+
+public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerNode>
+{
+    private const string Paused = "milena.schedule.paused";
+
+    private MilenaClient Client => node.Client;
+
+    [Fact]
+    public async Task A_record_arrives_unchanged_in_the_partition_of_its_key_and_not_early()
+    {
+        var topic = await CreateAsync(Client, partitions: 5);
+        var due = Now.AddMilliseconds(300);
+        await using var producer = Client.CreateProducer(new ProducerOptions { Partitioner = Partitioners.Consistent });
+        var text = Serdes.For<string>();
+        await producer.ScheduleAsync(topic.Name, "alice", "first", text, text, due, id: "a", Headers("trace=1", "empty"));
+        await producer.ScheduleAsync(topic.Name, "alice", "", text, text, due, id: "b");
+        await producer.ScheduleAsync(topic.Name, null, "keyless", text, text, due, id: "c");
+
+        var records = (await topic.ReceiveAsync(3)).OrderBy(record => record.Value, StringComparer.Ordinal).ToList();
+        Assert.Equal([("alice", ""), ("alice", "first"), (null, "keyless")], records.Select(record => (record.Key, record.Value)));
+        Assert.Equal([("trace", "1"), ("empty", null)], records[1].Headers.Select(
+            header => (header.Key, header.Value is null ? null : Encoding.UTF8.GetString(header.Value))));
+        Assert.All(records.Take(2), record => Assert.Equal(Murmur2Hash.PartitionOf("alice"u8, 5), record.Partition));
+        Assert.All(records, record => Assert.True(record.Timestamp >= due));
+    }
+
+    [Fact]
+    public async Task Records_arrive_by_due_time_then_by_offset_whatever_the_format_of_their_time()
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var noon = DateTimeOffset.Parse("2020-01-01T12:00:00Z", CultureInfo.InvariantCulture);
+        await Client.SendAsync(topic.Name, "g", "7", Headers("milena.deliver.after=1d"), timestamp: noon);
+        await topic.SendAsync("f", "6", "milena.deliver.at=2020-01-01T11:01-01:00");
+        await Client.SendAsync(topic.Name, "e", "5", Headers("milena.deliver.after=59s"), timestamp: noon);
+        await topic.SendAsync("d", "3", $"milena.deliver.at={noon.ToUnixTimeMilliseconds() + 1}");
+        await topic.SendAsync("c", "4", "milena.deliver.at=2020-01-01T12:00:00.000000001Z");
+        await topic.SendAsync("b", "2", "milena.deliver.at=2020-01-01T14:00:00+02:00");
+        await topic.SendAsync("a", "1", "milena.deliver.at=2020-01-01T11:59:59.5Z");
+        await topic.SendAsync("waits", "8", "milena.deliver.after=5m");
+        var status = await topic.StatusAsync(node.Node, status => status.Pending == 8);
+        Assert.Equal((7, $"Delivery is paused by {Paused}."), (status.Overdue, status.Problem));
+
+        var metrics = new MetricsText();
+        node.Node.Context.All<IMetricsSource>().Single(source => source.GetType().Name == "SchedulerMetrics").Write(metrics);
+        var lines = Encoding.UTF8.GetString(metrics.Written.Span).Split('\n');
+        Assert.Contains($"milena_schedules_pending{{topic=\"{topic.Name}\",partition=\"0\"}} 8", lines);
+        Assert.Contains($"milena_schedules_overdue{{topic=\"{topic.Name}\",partition=\"0\"}} 7", lines);
+
+        await topic.SetAsync(Paused, "false");
+        Assert.Equal("1234567", string.Concat((await topic.ReceiveAsync(7)).Select(record => record.Value)));
+        await topic.StatusAsync(node.Node, status => status is { Pending: 1, Overdue: 0, Delivered: 7, Problem: null });
+    }
+
+    [Theory]
+    [InlineData("replacement", true, "replacement")]
+    [InlineData(null, true, null)]
+    [InlineData("replacement", false, "original")]
+    [InlineData(null, false, "original")]
+    public async Task A_transaction_that_is_open_during_a_delivery_decides_it(string? change, bool commits, string? delivered)
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        await Client.ScheduleAsync(topic.Name, "key", "original", Now);
+        await topic.StatusAsync(node.Node, status => status.Pending == 1);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
+        var transaction = await producer.BeginTransactionAsync();
+        var text = Serdes.For<string>();
+        await (change is null
+            ? producer.CancelScheduleAsync(topic.Name, "key", text)
+            : producer.ScheduleAsync(topic.Name, "key", change, text, text, Now));
+
+        // The scheduler's tombstone follows the change, which the scheduler cannot see yet.
+        await topic.SetAsync(Paused, "false");
+        await using var uncommitted = Client.CreateConsumer<string, string>([topic.Name], group: null);
+        Assert.Null((await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Value);
+        await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
+
+        await topic.StatusAsync(node.Node, status => status.Pending == 0);
+        Assert.Equal(delivered, (await topic.ReadAllAsync(topic.Target)).SingleOrDefault()?.Value);
+    }
+
+    [Fact]
+    public async Task A_rejected_record_stays_overdue_and_blocks_no_other()
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        await Client.ScheduleAsync(topic.Name, "before", "small", Now);
+        await Client.ScheduleAsync(topic.Name, "large", new string('v', 2000), Now);
+        await Client.ScheduleAsync(topic.Name, "after", "small", Now);
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "1000");
+        await topic.SetAsync(Paused, "false");
+        await topic.StatusAsync(
+            node.Node, status => status is { Pending: 1, Overdue: 1, Problem: { } problem } && problem.Contains("offset 1", StringComparison.Ordinal));
+
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "10000");
+        Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
+    }
+
+    [Fact]
+    public async Task Records_wait_for_a_target_that_was_deleted()
+    {
+        var topic = await CreateAsync(Client);
+        await Client.ScheduleAsync(topic.Name, "key", "into the first", Now);
+        await topic.StatusAsync(node.Node, status => status.Delivered == 1);
+        await topic.SetAsync(Paused, "true");
+        await Client.ScheduleAsync(topic.Name, "key", "into the second", Now.AddMinutes(-1));
+        await Client.Admin.DeleteTopicAsync(topic.Target);
+        await topic.SetAsync(Paused, "false");
+        var status = await topic.StatusAsync(node.Node, status => status.Overdue == 1);
+        Assert.Equal($"The target topic {topic.Target} does not exist.", status.Problem);
+
+        await Client.Admin.CreateTopicAsync(topic.Target, 1, 1);
+        Assert.Equal("into the second", (await topic.ReceiveAsync(1))[0].Value);
+    }
+
+    [Fact]
+    public async Task A_schedule_topic_that_is_created_again_has_nothing_of_the_old_one()
+    {
+        var old = await CreateAsync(Client, settings: $"{Paused}=true");
+        await Client.ScheduleAsync(old.Name, "old", "value", Now);
+        await old.StatusAsync(node.Node, status => status.Pending == 1);
+        await Client.Admin.DeleteTopicAsync(old.Name);
+        var topic = old with { Target = $"{old.Target}-other" };
+        await Client.Admin.CreateTopicAsync(topic.Target, 1, 1);
+        await Client.Admin.CreateTopicAsync(topic.Name, 1, 1, SettingsFor(topic.Target));
+        await Client.ScheduleAsync(topic.Name, "new", "value", Now);
+
+        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Delivered: 1 });
+        Assert.Equal("new", Assert.Single(await topic.ReadAllAsync(topic.Target)).Key);
+        Assert.Empty(await old.ReadAllAsync(old.Target));
+    }
+
+    [Fact]
+    public async Task A_hosted_consumer_retries_through_a_schedule_topic()
+    {
+        var retries = await CreateAsync(Client);
+        var source = $"{retries.Target}-source";
+        await Client.SendAsync(source, "key", "value", Headers("trace=1"));
+        await Client.SendAsync<string, string>(source, "key", value: null);
+        await Client.SendAsync<string, string>(source, key: null, "keyless");
+        var attempts = new Recorded<(long Offset, string? Key, string? Value, int Headers)>();
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddMilenaClient(node.Cluster.BootstrapServers).AddMilenaConsumer<string, string>(
+            source,
+            group: source,
+            (record, _, _) =>
+            {
+                attempts.Add((record.Offset, record.Key, record.Value, record.Headers.Count));
+                return attempts.Count(attempt => attempt.Offset == record.Offset) == 1 ? throw new IOException("not yet") : Task.CompletedTask;
+            },
+            new() { RetryTopics = [new(retries.Target, TimeSpan.FromMilliseconds(200)) { ScheduleTopic = retries.Name }] });
+        using var host = builder.Build();
+        await host.StartAsync();
+
+        var all = await attempts.WhenCountAsync(6);
+        Assert.Equal([(0L, "key", "value", 1), (1L, "key", null, 0), (2L, null, "keyless", 0)], all.Distinct());
+        await retries.StatusAsync(node.Node, status => status.Delivered == 3);
+
+        var producer = host.Services.GetRequiredService<IMilenaProducer>();
+        var later = new SendOptions<string, string> { DeliverAt = Tomorrow, ScheduleId = "id" };
+        await producer.ProduceAsync(retries.Name, "key", "value", later);
+        await retries.StatusAsync(node.Node, status => status.Pending == 1);
+        await Assert.ThrowsAsync<ClientException>(() => producer.ProduceAsync(source, "key", "value", later));
+        await host.StopAsync();
+    }
+
+    [SkippableFact]
+    [Trait("Set", "Full")]
+    public async Task Kcat_schedules_and_cancels_only_with_the_partitioner_of_Java()
+    {
+        var hasKcat = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, "kcat")));
+        Skip.If(!hasKcat && Environment.GetEnvironmentVariable("CI") is null, "kcat is missing");
+        var topic = await CreateAsync(Client, partitions: 4, settings: $"{Paused}=true");
+        Task<ProgramResult> KcatAsync(string lines, params string[] arguments) => ExternalProgram.RunAsync(
+            new ProcessStartInfo("kcat", ["-b", node.Cluster.BootstrapServers, "-P", "-t", topic.Name, "-K:", "-Z", .. arguments]),
+            Encoding.UTF8.GetBytes(lines));
+        (await KcatAsync("cancelled:no\nkept:yes\n", "-X", "partitioner=murmur2_random", "-H", "milena.deliver.after=10ms")).EnsureSuccess();
+        (await KcatAsync("cancelled:\n", "-X", "partitioner=murmur2_random")).EnsureSuccess();
+
+        // With CRC-32, librdkafka's default, this cancel would miss its schedule.
+        Assert.NotEqual(Partitioners.Murmur2("", "kept"u8, true, 4), Partitioners.Consistent("", "kept"u8, true, 4));
+        Assert.NotEqual(0, (await KcatAsync("kept:\n")).ExitCode);
+
+        await topic.SetAsync(Paused, "false");
+        Assert.Equal("yes", (await topic.ReceiveAsync(1))[0].Value);
+        Assert.Single(await topic.ReadAllAsync(topic.Target));
+    }
+}

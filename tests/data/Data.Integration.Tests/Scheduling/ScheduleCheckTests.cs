@@ -1,0 +1,150 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Security;
+using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
+
+namespace Milena.Data.Integration.Tests.Scheduling;
+
+/// <summary>What brokers and the client reject at once.</summary>
+public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<SchedulerNode>
+{
+    private const string Soon = "milena.deliver.after=1h";
+
+    private AdminClient Admin => node.Client.Admin;
+
+    [Theory]
+    [InlineData("needs one header")]
+    [InlineData("this record has 2", Soon, "milena.deliver.at=2020-01-01T00:00:00Z")]
+    [InlineData("milliseconds since 1970", "milena.deliver.at=1900000000")]
+    [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00")]
+    [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00.123456789")]
+    [InlineData("milliseconds since 1970", "milena.deliver.at")]
+    [InlineData("with the unit", "milena.deliver.after=30")]
+    [InlineData("with the unit", "milena.deliver.after=-1s")]
+    [InlineData("with the unit", "milena.deliver.after=1.5h")]
+    [InlineData("at most 366 days", "milena.deliver.after=367d")]
+    [InlineData("at most 366 days", "milena.deliver.after=9223372036854775807d")]
+    [InlineData("at most 366 days", "milena.deliver.at=9999-01-01T00:00:00Z")]
+    public async Task A_schedule_needs_one_valid_time(string reason, params string[] headers)
+    {
+        var topic = await CreateAsync(node.Client);
+        await RejectsAsync(reason, topic.SendAsync("key", "value", headers));
+    }
+
+    [Fact]
+    public async Task Records_at_the_limits_pass_and_those_beyond_do_not()
+    {
+        var topic = await CreateAsync(node.Client);
+        await topic.SendAsync(new string('k', 1024), "value", "milena.deliver.after=366d");
+        await RejectsAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", Soon));
+        await RejectsAsync("needs a key", topic.SendAsync(null, "value", Soon));
+        await RejectsAsync("cannot have a delivery time", topic.SendAsync("key", null, Soon));
+    }
+
+    [Theory]
+    [InlineData("max.message.bytes", "1000", "max.message.bytes (1000) of the target")]
+    [InlineData("cleanup.policy", "compact", "milena.deliver.key needs a value")]
+    [InlineData("confluent.value.schema.validation", "true", "names no schema")]
+    public async Task What_the_target_would_reject_is_rejected(string setting, string value, string reason)
+    {
+        var topic = await CreateAsync(node.Client);
+        await topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), setting, value);
+        await RejectsAsync(reason, topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key"));
+    }
+
+    [Fact]
+    public async Task Without_its_target_a_schedule_topic_takes_only_cancels()
+    {
+        var topic = await CreateAsync(node.Client);
+        await Admin.DeleteTopicAsync(topic.Target);
+        await RejectsAsync("does not exist", topic.SendAsync("key", "value", Soon));
+        Assert.Equal(0, (await topic.SendAsync("key", null)).Offset);
+    }
+
+    [Fact]
+    public async Task Schedules_and_cancels_need_the_right_to_write_to_the_target()
+    {
+        var topic = await CreateAsync(node.Client);
+        await using var alice = node.ClientOf(Principal.User("alice"));
+        await AllowAsync(topic.Name);
+        var denied = await RejectsAsync(topic.Target, alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, denied.Code);
+        await RejectsAsync(topic.Target, alice.CancelScheduleAsync(topic.Name, "key").AsTask());
+
+        await AllowAsync(topic.Target);
+        await alice.ScheduleAsync(topic.Name, "key", "allowed", Now);
+        Assert.Equal("allowed", (await topic.ReceiveAsync(1))[0].Value);
+
+        async Task AllowAsync(string name) =>
+            (await Admin.CreateAclsAsync([new(AclResourceType.Topic, name, "User:alice", AclOperation.Write)])).ThrowIfFailed();
+    }
+
+    [Fact]
+    public async Task The_scheduler_may_write_targets_and_neither_read_them_nor_use_other_topics()
+    {
+        var topic = await CreateAsync(node.Client);
+        bool May(Operation operation, Resource resource) =>
+            node.Node.Context.Cluster.Authorizer!.IsAllowed(Principal.Service("scheduler"), "127.0.0.1", operation, resource);
+        Assert.True(May(Operation.Write, Resource.Topic(topic.Target)));
+        Assert.False(May(Operation.Read, Resource.Topic(topic.Target)));
+        Assert.False(May(Operation.Delete, Resource.Topic(topic.Name)));
+        Assert.False(May(Operation.Write, Resource.Topic("payroll")));
+        Assert.False(May(Operation.Write, Resource.TransactionalId("payroll")));
+    }
+
+    [Fact]
+    public async Task A_target_is_neither_added_nor_changed_nor_removed_and_partitions_stay()
+    {
+        var topic = await CreateAsync(node.Client);
+        await Admin.CreateTopicAsync("filled", 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await RejectsAsync("when a topic is created", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), TargetSetting, topic.Target));
+        await RejectsAsync("when a topic is created", topic.SetAsync(TargetSetting, "filled"));
+        await RejectsAsync("when a topic is created", Admin.AlterConfigsAsync(ConfigResource.Topic(topic.Name), [ConfigChange.Reset(TargetSetting)]));
+        await RejectsAsync("cleanup.policy=compact", topic.SetAsync("cleanup.policy", "compact,delete"));
+        await RejectsAsync("cannot change", Admin.CreatePartitionsAsync(topic.Name, 2));
+        await RejectsAsync("no effect", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), "milena.schedule.paused", "true"));
+    }
+
+    [Theory]
+    [InlineData("must name a topic", "no name")]
+    [InlineData("belongs to the cluster", "__consumer_offsets")]
+    [InlineData("belongs to the cluster", "_schemas")]
+    [InlineData("cannot itself be", "new")]
+    [InlineData("cleanup.policy=compact", "orders", "cleanup.policy=delete")]
+    [InlineData("at least 3600000", "orders", "delete.retention.ms=3599999")]
+    [InlineData("settings of its target", "orders", "confluent.value.schema.validation=true")]
+    public Task A_schedule_topic_needs_fitting_settings(string reason, string target, params string[] settings) =>
+        RejectsAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
+
+    [Fact]
+    public async Task Schedule_topics_form_no_chain()
+    {
+        await Admin.CreateTopicAsync("first", 1, 1, SettingsFor("second"));
+        await RejectsAsync("cannot itself be", Admin.CreateTopicAsync("second", 1, 1, SettingsFor("third")));
+        await RejectsAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
+
+        // The topics of one request do not see each other.
+        (await Admin.CreateTopicsAsync([new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }])).ThrowIfFailed();
+        await RejectsAsync("is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
+    }
+
+    [Fact]
+    public async Task The_client_schedules_nothing_in_an_ordinary_topic_and_creates_none()
+    {
+        var topic = await CreateAsync(node.Client);
+        await RejectsAsync("is no schedule topic", node.Client.ScheduleAsync(topic.Target, "key", "value", Tomorrow).AsTask());
+        await RejectsAsync("is no schedule topic", node.Client.CancelScheduleAsync(topic.Target, "key").AsTask());
+        Assert.Empty(await topic.ReadAllAsync(topic.Target));
+
+        await RejectsAsync("mistyped", node.Client.ScheduleAsync("mistyped", "key", "value", Tomorrow).AsTask());
+        Assert.Null(node.Node.Metadata.Current.FindTopic("mistyped"));
+    }
+
+    private static async Task<ClientException> RejectsAsync(string reason, Task call)
+    {
+        var error = await Assert.ThrowsAnyAsync<ClientException>(() => call);
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+        return error;
+    }
+}
