@@ -50,6 +50,20 @@ public sealed class DeveloperGuideTests
     }
 
     [SkippableFact]
+    public async Task The_scheduled_reminder_arrives_and_the_calls_of_the_client_are_accepted()
+    {
+        Clients.Need("kcat", "apt-get install kcat");
+        var page = Page.Guide("develop/delayed-delivery");
+        using var reader = new ReaderOfGuide();
+        Assert.EndsWith("not shipped yet\n", reader.Run(page.TheBlock("bash", "kcat")), StringComparison.Ordinal);
+        Assert.Equal("", await CSharpProgram.RunAsync($"""
+            using Milena.Client;
+            await using var client = MilenaClient.Connect("{reader.Node.Address}");
+            {page.TheBlock("csharp", "ScheduleAsync").Text}
+            """));
+    }
+
+    [SkippableFact]
     public void The_rules_are_registered_and_reject_a_negative_price()
     {
         Clients.Need("curl", "apt-get install curl");
