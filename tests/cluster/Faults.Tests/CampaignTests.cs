@@ -91,6 +91,15 @@ public sealed class CampaignTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
+    public void No_scheduled_record_is_early_lost_or_doubled_while_nodes_are_killed_seed_1()
+    {
+        Skip.IfNot(TestProfile.IsNightly, MinutesEach);
+        var result = Run(new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Schedules = 4, Kinds = ["leader-killed", "paused"] });
+        Assert.Empty(result.Violations);
+        Assert.True(result.Schedules > 0);
+    }
+
+    [SkippableFact]
     public void Transactions_are_read_whole_and_once_or_not_at_all_while_nodes_are_killed_seed_1()
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);

@@ -10,6 +10,7 @@ using Milena.Faults.Load;
 using Milena.Faults.Nodes;
 using Milena.Faults.Registries;
 using Milena.Faults.Remade;
+using Milena.Faults.Scheduling;
 using Milena.Faults.Transactions;
 
 namespace Milena.Faults;
@@ -74,6 +75,9 @@ public sealed class Campaign
         using var registries = new RegistryLoad(cluster, _options.Seed, (kind, what) => ReportViolation(kind, -1, what));
         using var keys = _options.KeyWriters == 0 ? null : new KeyLoad(
             cluster, _options.KeyWriters, _options.Seed, () => _clock.Elapsed, (kind, what) => ReportViolation(kind, -1, what));
+        using var schedules = _options.Schedules == 0 ? null : new ScheduleLoad(
+            cluster, _options.Partitions, _options.Schedules, _options.Seed, kinds.Any(kind => kind.Needs == Needs.Clocks),
+            (kind, what) => ReportViolation(kind, -1, what));
         using var copying = new CopyLoad(cluster, _options.Partitions, (kind, what) => ReportViolation(kind, -1, what));
         using var transactions = _options.Transactions == 0 ? null : new TransactionLoad(
             cluster, Topic, _options.Partitions, _options.Transactions, _options.Seed, () => _clock.Elapsed,
@@ -86,6 +90,12 @@ public sealed class Campaign
         }
 
         var ofKeys = keys?.Finish(Print) ?? [];
+        if (schedules is not null)
+        {
+            schedules.Finish();
+            Print($"{schedules.Delivered} schedules delivered, at most {schedules.MaxLateness.TotalSeconds:F1} s late");
+        }
+
         var notCopied = copying.Finish(_histories);
         var ofTransactions = transactions?.Finish([.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))]) ?? [];
         if (transactions is not null)
@@ -129,6 +139,7 @@ public sealed class Campaign
             load.Commits.AcknowledgedAt().Count,
             load.Assignments)
         {
+            Schedules = schedules?.Delivered ?? 0,
             Transactions = transactions?.Committed ?? 0,
             Accepted = load.Accepted,
         };

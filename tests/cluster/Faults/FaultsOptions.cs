@@ -39,6 +39,9 @@ public sealed record FaultsOptions
     /// <summary>Clients that compete for a few keys with conditional appends.</summary>
     public int KeyWriters { get; init; }
 
+    /// <summary>Writers of records that are delivered later.</summary>
+    public int Schedules { get; init; }
+
     /// <summary>Applications that copy the load in transactions.</summary>
     public int Transactions { get; init; }
 
@@ -91,6 +94,7 @@ public sealed record FaultsOptions
           --key-writers N    clients that compete for six keys with conditional appends; the history must be linearizable (default: 0)
           --transactions N   applications that copy the load in transactions, a group of them (default: 0)
           --rate N           records a second, of all writers together (default: 1000)
+          --schedules N      writers that schedule, replace and cancel delayed records (default: 0)
           --value-bytes N    bytes of a record's value (default: 100)
           --acks 1|all       1: without idempotence, and only paused-ahead is inflicted unless --kinds says otherwise:
                              it loses records, and has to be told so (default: all)
@@ -156,6 +160,7 @@ public sealed record FaultsOptions
         "--key-writers" => this with { KeyWriters = Integer(name, value, 0, 100) },
         "--transactions" => this with { Transactions = Integer(name, value, 0, MaxCopiers) },
         "--rate" => this with { Rate = Integer(name, value, 1, MaxRate) },
+        "--schedules" => this with { Schedules = Integer(name, value, 0, 100) },
         "--value-bytes" => this with { ValueBytes = Integer(name, value, Checking.Value.Size, MaxValueBytes) },
         "--acks" => this with { Acks = value switch { "1" => 1, "all" => -1, _ => throw Wrong($"--acks takes 1 or all, not '{value}'.") } },
         "--set" => this with { Settings = [.. Settings, value] },

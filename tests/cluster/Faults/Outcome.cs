@@ -56,6 +56,9 @@ public sealed record CampaignResult(
     IReadOnlyList<Outcome> Outcomes, IReadOnlyList<Violation> Violations, int Acknowledged, int Read, int Failed, int Restarts, int NewEpochs,
     int Hung, int Commits, int Assignments)
 {
+    /// <summary>Delayed records that were delivered; none without writers of schedules.</summary>
+    public int Schedules { get; init; }
+
     /// <summary>Committed by applications that copy the load; none where there were no such.</summary>
     public int Transactions { get; init; }
 

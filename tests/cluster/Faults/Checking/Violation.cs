@@ -36,6 +36,9 @@ public enum ViolationKind
     /// <summary>A leader or the controller changed though nobody did anything to it.</summary>
     FalseAlarm,
 
+    /// <summary>A scheduled record was delivered before its time.</summary>
+    Early,
+
     /// <summary>A reader of committed records was given one of an aborted transaction.</summary>
     AbortedRead,
 
