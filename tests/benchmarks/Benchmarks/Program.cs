@@ -53,6 +53,12 @@ if (args is [Soak.Name, .. var load])
     return;
 }
 
+if (args is [ScheduleLateness.Name, .. var counts])
+{
+    Environment.ExitCode = await ScheduleLateness.RunAsync(counts);
+    return;
+}
+
 if (args is [TieredReads.Name, .. var store])
 {
     await TieredReads.RunAsync(store);
