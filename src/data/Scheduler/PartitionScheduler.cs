@@ -75,12 +75,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>Counts the schedules. It takes time in proportion to the overdue ones.</summary>
     public ScheduleStatus ReadStatus()
     {
-        var nowMs = NowMs;
+        var (nowMs, delivered) = (NowMs, Interlocked.Read(ref _delivered));
         var counts = _index?.Count(nowMs - OverdueAfterMs);
         var (pending, overdue, earliestMs) = counts ?? (0, 0, null);
         var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
         var problem = _findObstacle() ?? _failure ?? (counts is null ? "The schedules are being read." : overdue > 0 ? _rejection : null);
-        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, Interlocked.Read(ref _delivered), problem);
+        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem);
     }
 
     public async ValueTask DisposeAsync()

@@ -38,6 +38,11 @@ public static class ScheduleSettingRules
             return $"A schedule topic needs a delete.retention.ms of at least {MinDeleteRetentionMs}: tombstones mark its delivered schedules.";
         }
 
+        if (TopicSettingRules.IsTrue(configs, "errors.deadletterqueue.group.enable"))
+        {
+            return "A schedule topic cannot take the dead letters of share groups, because brokers write those unchecked.";
+        }
+
         return Array.Find(OfTarget, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced
             ? $"{misplaced} cannot be set on a schedule topic. Its records are checked by the settings of its target."
             : null;

@@ -63,7 +63,8 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         node.Start([.. NodeProcess.SmallCoordinators]);
         var started = Stopwatch.GetTimestamp();
         await run.AddWaitingAsync(0);
-        Console.WriteLine($"After a restart, deliveries resume in {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s; RSS {node.MemoryBytes >> 20} MiB.");
+        var resumed = Stopwatch.GetElapsedTime(started);
+        Console.WriteLine($"After a restart, deliveries resume in {resumed.TotalSeconds:F1} s; RSS {node.MemoryBytes >> 20} MiB.");
         return late[0] >= 0 ? 0 : 1;
     }
 

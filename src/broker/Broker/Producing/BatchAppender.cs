@@ -148,12 +148,6 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         append.Bytes = length;
         append.RecordCount = hasHeader ? header.RecordCount : 0;
 
-        var target = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
-        if (target is not null && ScheduleCheck.Authorize(context, target) is { } denied)
-        {
-            return Reject(append, ErrorCode.TopicAuthorizationFailed, denied);
-        }
-
         var entry = Log.AnyTransaction;
         if (hasHeader && header.IsTransactional && transactions is not null)
         {
@@ -182,6 +176,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         }
 
         var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var target = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
         var schemaCheck = _requirements.Of(target ?? leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
         IRecordCheck? check = target is not null ? new ScheduleCheck(broker, leader.TopicPartition, target, schemaCheck, header, rules)
             : settings.KeyIndex ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck)

@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Text;
 using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
 using Milena.Model;
-using Milena.Network;
-using Milena.Security;
+using Milena.Settings;
 
 namespace Milena.Broker.Producing;
 
 /// <summary>Checks the records of one batch for a schedule topic, so that the producer learns at once what could not be delivered later.</summary>
+/// <remarks>The node's authorizer has already required the permission to write to the target.</remarks>
 internal sealed class ScheduleCheck : IRecordCheck
 {
     /// <summary>An upper bound for the lengths and deltas of one record.</summary>
@@ -23,6 +24,7 @@ internal sealed class ScheduleCheck : IRecordCheck
     private readonly string? _targetProblem;
     private readonly int _targetMaxBytes;
     private readonly bool _targetNeedsKeys;
+    private readonly bool _targetIndexesKeys;
     private readonly SchemaCheck? _targetSchemas;
     private readonly long _nowMs;
 
@@ -39,16 +41,11 @@ internal sealed class ScheduleCheck : IRecordCheck
         _targetProblem = ScheduleTopics.FindTargetProblem(image, target);
         _targetMaxBytes = int.Parse(broker.Configs.TopicValue(image, target, "max.message.bytes")!, CultureInfo.InvariantCulture);
         _targetNeedsKeys = broker.Configs.TopicValue(image, target, "cleanup.policy")!.Contains("compact", StringComparison.Ordinal);
+        _targetIndexesKeys = KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(target)));
         _targetSchemas = targetSchemas;
         _nowMs = rules.NowMs;
         _baseTimestampMs = rules.TimestampType == TimestampType.LogAppendTime ? null : header.BaseTimestamp;
     }
-
-    /// <summary>The scheduler writes with its own rights, so a schedule needs those of a direct write. So does a cancel.</summary>
-    /// <returns>Null if the client may write to the target.</returns>
-    public static string? Authorize(RequestContext context, string target) => context.Allows(Operation.Write, Resource.Topic(target))
-        ? null
-        : $"Writing to a schedule topic also needs the permission to write to its target, {target}.";
 
     public string? FindProblem(in RecordView record)
     {
@@ -137,6 +134,11 @@ internal sealed class ScheduleCheck : IRecordCheck
         if (_targetNeedsKeys && !delivered.HasKey)
         {
             return $"The target topic {_target} is compacted, so {Schedules.KeyHeader} needs a value.";
+        }
+
+        if (_targetIndexesKeys && KeyIndexes.CheckLimits(delivered.Key.Length) is { } tooLong)
+        {
+            return tooLong;
         }
 
         var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length + delivered.RawHeaders.Length;

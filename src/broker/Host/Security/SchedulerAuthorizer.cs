@@ -5,8 +5,11 @@ using Milena.Security;
 
 namespace Milena.Host;
 
-/// <summary>Adds the rights of the scheduler to those of the access rules: it reads and writes schedule topics, and writes their targets.</summary>
-/// <remarks>Any principal with ClusterAction can log in as a service. So this one has no rights while there is no schedule topic.</remarks>
+/// <summary>Lets the scheduler use schedule topics and write their targets, and lets others write a schedule topic only with its target.</summary>
+/// <remarks>
+/// The second rule is here and not in the produce handler, so that it also binds the users for whom a service such as SQL writes. Any principal
+/// with ClusterAction can log in as a service, so the scheduler has no rights while there is no schedule topic.
+/// </remarks>
 public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {
     public const string ServiceName = "scheduler";
@@ -16,10 +19,17 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
     private readonly ScheduleTopics _topics = new();
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
-        (principal == Scheduler && IsNeeded(operation, resource)) || rules.IsAllowed(principal, host, operation, resource);
+        (principal == Scheduler && IsNeeded(operation, resource))
+        || (rules.IsAllowed(principal, host, operation, resource)
+            && (TargetOf(operation, resource) is not { } target || rules.IsAllowed(principal, host, operation, Resource.Topic(target))));
 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         rules.IsAllowedOnAny(principal, host, operation, type);
+
+    /// <returns>Null unless this is a write to a schedule topic.</returns>
+    private string? TargetOf(Operation operation, Resource resource) => operation == Operation.Write && resource.Type == ResourceType.Topic
+        ? _topics.TargetsIn(metadata.Current).GetValueOrDefault(resource.Name)
+        : null;
 
     private bool IsNeeded(Operation operation, Resource resource)
     {

@@ -27,7 +27,8 @@ public sealed record TopicSchedules(string Target, IReadOnlyList<ScheduleFacts> 
         var leaders = topic.Partitions.Select(partition => partition.State.Leader).OfType<int>().Distinct();
         var reports = await Task.WhenAll(leaders.Select(leader => ResponseTimeout.OrNullAsync(
             within => ReadAsync(admin, ConfigResource.Broker(leader), NodeReports.Schedules, within), Timeout, cancellation))).ConfigureAwait(false);
-        var partitions = reports.SelectMany(report => (report is null ? null : NodeReport.Read<ScheduleFacts[]>(report, NodeReports.Schedules)) ?? []);
+        var partitions = reports.OfType<IReadOnlyDictionary<string, ConfigEntry>>()
+            .SelectMany(report => NodeReport.Read<ScheduleFacts[]>(report, NodeReports.Schedules) ?? []);
         return new TopicSchedules(target, [.. partitions.Where(facts => facts.Topic == topic.Name).DistinctBy(facts => facts.Partition)]);
     }
 

@@ -104,7 +104,7 @@ public sealed class ScheduleLoad : IDisposable
         }
     }
 
-    /// <summary>Schedules a key, and then replaces or cancels it up to twice. Half of the schedules are due about when the next change comes.</summary>
+    /// <summary>Schedules a key, and then replaces or cancels it up to twice. Half of the schedules are due around the next change.</summary>
     private async Task ChangeAsync(string key, Random random)
     {
         string? waiting = null;

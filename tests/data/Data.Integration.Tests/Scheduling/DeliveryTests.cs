@@ -101,8 +101,9 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.ScheduleAsync(topic.Name, "after", "small", Now);
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "1000");
         await topic.SetAsync(Paused, "false");
-        await topic.StatusAsync(
-            node.Node, status => status is { Pending: 1, Overdue: 1, Problem: { } problem } && problem.Contains("offset 1", StringComparison.Ordinal));
+        var stuck = await topic.StatusAsync(node.Node, status => status is { Delivered: 2, Problem: not null });
+        Assert.Equal((1, 1), (stuck.Pending, stuck.Overdue));
+        Assert.StartsWith("The schedule at offset 1 was rejected.", stuck.Problem, StringComparison.Ordinal);
 
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "10000");
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));

@@ -54,6 +54,16 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     }
 
     [Fact]
+    public async Task A_target_with_a_key_index_limits_keys_and_may_refuse_all_schedules()
+    {
+        var topic = await CreateAsync(node.Client);
+        await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.Setting, "true");
+        await RejectsAsync("key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
+        await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.ConditionalOnlySetting, "true");
+        await RejectsAsync("only conditional appends", topic.SendAsync("key", "value", Soon));
+    }
+
+    [Fact]
     public async Task Without_its_target_a_schedule_topic_takes_only_cancels()
     {
         var topic = await CreateAsync(node.Client);
@@ -68,9 +78,11 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await using var alice = node.ClientOf(Principal.User("alice"));
         await AllowAsync(topic.Name);
-        var denied = await RejectsAsync(topic.Target, alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
-        Assert.Equal(ErrorCode.TopicAuthorizationFailed, denied.Code);
-        await RejectsAsync(topic.Target, alice.CancelScheduleAsync(topic.Name, "key").AsTask());
+        await RejectsAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
+        await RejectsAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.CancelScheduleAsync(topic.Name, "key").AsTask());
+
+        // SQL asks the same authorizer before it writes for a user.
+        Assert.False(IsAllowed(Principal.User("alice"), Operation.Write, Resource.Topic(topic.Name)));
 
         await AllowAsync(topic.Target);
         await alice.ScheduleAsync(topic.Name, "key", "allowed", Now);
@@ -84,8 +96,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     public async Task The_scheduler_may_write_targets_and_neither_read_them_nor_use_other_topics()
     {
         var topic = await CreateAsync(node.Client);
-        bool May(Operation operation, Resource resource) =>
-            node.Node.Context.Cluster.Authorizer!.IsAllowed(Principal.Service("scheduler"), "127.0.0.1", operation, resource);
+        bool May(Operation operation, Resource resource) => IsAllowed(Principal.Service("scheduler"), operation, resource);
         Assert.True(May(Operation.Write, Resource.Topic(topic.Target)));
         Assert.False(May(Operation.Read, Resource.Topic(topic.Target)));
         Assert.False(May(Operation.Delete, Resource.Topic(topic.Name)));
@@ -114,6 +125,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("cleanup.policy=compact", "orders", "cleanup.policy=delete")]
     [InlineData("at least 3600000", "orders", "delete.retention.ms=3599999")]
     [InlineData("settings of its target", "orders", "confluent.value.schema.validation=true")]
+    [InlineData("settings of its target", "orders", "milena.key.index=true")]
+    [InlineData("dead letters", "orders", "errors.deadletterqueue.group.enable=true")]
     public Task A_schedule_topic_needs_fitting_settings(string reason, string target, params string[] settings) =>
         RejectsAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
 
@@ -125,7 +138,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         await RejectsAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
 
         // The topics of one request do not see each other.
-        (await Admin.CreateTopicsAsync([new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }])).ThrowIfFailed();
+        NewTopic[] cycle = [new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }];
+        (await Admin.CreateTopicsAsync(cycle)).ThrowIfFailed();
         await RejectsAsync("is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
     }
 
@@ -141,10 +155,12 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         Assert.Null(node.Node.Metadata.Current.FindTopic("mistyped"));
     }
 
-    private static async Task<ClientException> RejectsAsync(string reason, Task call)
+    private bool IsAllowed(Principal principal, Operation operation, Resource resource) =>
+        node.Node.Context.Cluster.Authorizer!.IsAllowed(principal, "127.0.0.1", operation, resource);
+
+    private static async Task RejectsAsync(string reason, Task call)
     {
         var error = await Assert.ThrowsAnyAsync<ClientException>(() => call);
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
-        return error;
     }
 }

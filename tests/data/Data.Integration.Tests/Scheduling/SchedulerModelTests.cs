@@ -26,7 +26,7 @@ public sealed class SchedulerModelTests
     /// <param name="Value">Unique; null for a cancel.</param>
     private sealed record Change(string? Value, DateTimeOffset Due, bool IsFar, DateTimeOffset Acknowledged);
 
-    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 2, nightly: 40));
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 1, nightly: 40));
 
     [Theory]
     [MemberData(nameof(Seeds))]
