@@ -61,6 +61,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             AllowTopicCreation = false,
             // A transaction that follows another closely is rejected until the markers are written, which takes a few milliseconds.
             RetryBackoff = TimeSpan.FromMilliseconds(2),
+            // A broker that hangs is replaced within seconds, and all due records wait meanwhile.
+            RequestTimeout = TimeSpan.FromSeconds(5),
             CallTimeout = TimeSpan.FromSeconds(15),
             // The target may get more partitions.
             MetadataMaxAge = TimeSpan.FromSeconds(10),
