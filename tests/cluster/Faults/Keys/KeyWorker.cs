@@ -117,7 +117,8 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         var records = Enumerable.Range(0, append.Count).Select(index => new KeyRecord<long>(KeyedRecord.ValueOf(append.Number, index))).ToList();
         try
         {
-            var version = await _client.Keys.AppendRecordsAsync(KeyLoad.Topic, key, append.Expected, records, appendId: id, cancellation: cancellation);
+            var version = await _client.Keys.AppendRecordsAsync(
+                KeyLoad.Topic, key, append.Expected, records, appendId: id, cancellation: cancellation);
             return append with { Outcome = AppendOutcome.Acknowledged, Version = version };
         }
         catch (VersionConflictException e)

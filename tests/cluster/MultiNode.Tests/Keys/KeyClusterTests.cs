@@ -102,15 +102,25 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "old");
         var topicId = Cluster[next].Metadata.Current.FindTopic(model.Topic)!.Id;
 
+        // A client may send to any broker, and the held one would not respond. So these requests name their node.
         using var hold = new MetadataHold(Cluster[old]);
-        await client.Admin.AlterConfigAsync(ConfigResource.Topic(model.Topic), "retention.bytes", "1000000000");
+        Cluster.CreateTopic(next, new() { Name = "held", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [next] }] });
         await hold.Began.InTime();
-        await MoveAsync(client, model, next);
-        await using var writer = Cluster[next].CreateClient();
-        version = await writer.Keys.AppendAsync(model.Topic, "key", version, "new");
+        Assert.Equal(ErrorCode.None, Cluster.Reassign(next, model.Topic, next));
+        var key = "key"u8.ToArray();
+        using var batch = new RecordBatchBuilder();
+        batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, "new"u8.ToArray());
+        var append = new AppendToKeysRequest
+        {
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            Appends = [new() { TopicId = topicId, ExpectedVersion = version, Records = new Records(batch.Build()) }],
+        };
+        await Wait.UntilAsync(
+            () => Cluster.Ask<AppendToKeysResponse>(next, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode == ErrorCode.None,
+            () => "the new leader acknowledges an append");
 
-        var read = Cluster.Ask<ReadKeyResponse>(old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = "key"u8.ToArray() });
-        Assert.True(read.ErrorCode != ErrorCode.None, $"The old leader returns version {read.Version} after {version} was acknowledged.");
+        var read = Cluster.Ask<ReadKeyResponse>(old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
+        Assert.True(read.ErrorCode != ErrorCode.None, $"The old leader returns version {read.Version} after a newer one was acknowledged.");
     }
 
     /// <param name="replicas">Of each partition, with its leader first.</param>
