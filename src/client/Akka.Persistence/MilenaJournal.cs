@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Milena.Akka.Persistence.Storage;
+
+namespace Milena.Akka.Persistence;
+
+/// <summary>The journal plug-in. Akka creates it from the configuration.</summary>
+/// <remarks>An event that cannot be serialized is rejected. Any other error fails the write, which stops the persistent actor.</remarks>
+public sealed class MilenaJournal(Config config) : AsyncWriteJournal
+{
+    private readonly Store _store = Store.OfPlugin(Context.System, config);
+
+    /// <inheritdoc/>
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _store.Writer.RecoverAsync(persistenceId, fromSequenceNr, cancellationToken);
+
+    /// <inheritdoc/>
+    public override async Task ReplayMessagesAsync(
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
+        Action<IPersistentRepresentation> recoveryCallback)
+    {
+        if (max <= 0)
+        {
+            return;
+        }
+
+        var replayed = 0L;
+        var events = _store.Reader.ReadAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, CancellationToken.None);
+        await foreach (var stored in events.ConfigureAwait(false))
+        {
+            recoveryCallback(await stored.DeserializeAsync(_store.Payloads, CancellationToken.None).ConfigureAwait(false));
+            if (++replayed == max)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override async Task<IImmutableList<Exception?>?> WriteMessagesAsync(
+        IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        var writes = messages.ToList();
+        var rejections = new Exception?[writes.Count];
+        await Task.WhenAll(writes.Index().GroupBy(write => write.Item.PersistenceId).Select(async ofId =>
+        {
+            var results = await _store.Writer.WriteAsync(ofId.Key, [.. ofId.Select(write => write.Item)], cancellationToken).ConfigureAwait(false);
+            foreach (var (write, rejection) in ofId.Zip(results))
+            {
+                rejections[write.Index] = rejection;
+            }
+        })).ConfigureAwait(false);
+        return rejections.ToImmutableList();
+    }
+
+    /// <inheritdoc/>
+    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+        _store.Writer.DeleteAsync(persistenceId, toSequenceNr, cancellationToken);
+}

@@ -1,0 +1,36 @@
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Snapshot;
+using Milena.Akka.Persistence.Storage;
+
+namespace Milena.Akka.Persistence;
+
+/// <summary>The snapshot store plug-in. Akka creates it from the configuration.</summary>
+public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
+{
+    private readonly Snapshots _snapshots = Store.OfPlugin(Context.System, config).Snapshots;
+
+    /// <inheritdoc/>
+    protected override Task<SelectedSnapshot?> LoadAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        _snapshots.LoadAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+
+    /// <inheritdoc/>
+    protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
+        _snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+
+    /// <inheritdoc/>
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _snapshots.DeleteAsync(
+        metadata.PersistenceId,
+        // An actor that deletes by sequence number gives no time.
+        entry => entry.SequenceNr == metadata.SequenceNr && (metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks),
+        cancellationToken);
+
+    /// <inheritdoc/>
+    protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        _snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+
+    private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry) =>
+        entry.SequenceNr >= criteria.MinSequenceNr && entry.SequenceNr <= criteria.MaxSequenceNr
+        && entry.Ticks >= (criteria.MinTimestamp?.Ticks ?? 0) && entry.Ticks <= criteria.MaxTimeStamp.Ticks;
+}

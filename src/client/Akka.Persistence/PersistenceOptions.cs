@@ -1,0 +1,86 @@
+using Milena.Akka.Persistence.Storage;
+using Milena.Client;
+
+namespace Milena.Akka.Persistence;
+
+/// <summary>Where events and snapshots are kept, and in which format. Names in parentheses are the keys in <c>milena.persistence</c>.</summary>
+public sealed class PersistenceOptions
+{
+    private readonly Dictionary<string, NamedType> _byName = [];
+    private readonly Dictionary<Type, NamedType> _byType = [];
+
+    internal PersistenceOptions()
+    {
+    }
+
+    /// <summary>The partitions of a topic that is created. They cannot be changed later (<c>partitions</c>).</summary>
+    public int Partitions { get; set; } = 8;
+
+    /// <summary>The replicas of a topic that is created; null for three, or as many as there are brokers (<c>replication-factor</c>).</summary>
+    public int? ReplicationFactor { get; set; }
+
+    /// <summary>How many snapshots of one persistence id are kept. Saving one more deletes the oldest (<c>max-snapshots</c>).</summary>
+    public int MaxSnapshots { get; set; } = 100;
+
+    /// <summary>How often a live query by persistence id asks for new events (<c>refresh-interval</c>).</summary>
+    public TimeSpan RefreshInterval { get; set; } = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
+    /// Whether Akka's serializers write and read the types that were not added here. Akka's default serializer creates whatever type a record
+    /// names (<c>akka-serialization</c>).
+    /// </summary>
+    public bool AkkaSerialization { get; set; } = true;
+
+    internal string Topic { get; set; } = "";
+
+    /// <summary>Stores events or snapshots of a type as plain JSON (<c>json-types</c>).</summary>
+    /// <typeparam name="T">An interface or abstract class stands for all its implementations in its assembly, each under its own name.</typeparam>
+    /// <param name="name">Identifies the type in the topic. Null for the type's name without its namespace.</param>
+    /// <exception cref="ArgumentException">The name or the type was added already.</exception>
+    public PersistenceOptions AddJson<T>(string? name = null)
+        where T : notnull
+    {
+        if (!typeof(T).IsAbstract || name is not null)
+        {
+            return AddJson(typeof(T), name ?? typeof(T).Name);
+        }
+
+        var types = typeof(T).Assembly.GetTypes()
+            .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && type.IsAssignableTo(typeof(T))).ToList();
+        if (types.Count == 0)
+        {
+            throw new ArgumentException($"The assembly of {typeof(T)} has no implementation of it.");
+        }
+
+        types.ForEach(type => AddJson(type, type.Name));
+        return this;
+    }
+
+    /// <summary>Stores events or snapshots of exactly this type with a serde, such as one of a schema registry.</summary>
+    /// <param name="name">Identifies the type in the topic. Null for the type's name without its namespace.</param>
+    /// <exception cref="ArgumentException">The name or the type was added already, or the type is abstract.</exception>
+    public PersistenceOptions Add<T>(ISerde<T> serde, string? name = null)
+        where T : notnull => Add(typeof(T), name ?? typeof(T).Name, () => new NamedType<T>(name ?? typeof(T).Name, serde));
+
+    internal PersistenceOptions AddJson(Type type, string name) => Add(type, name, () => NamedType.Json(type, name));
+
+    internal NamedType? Find(string name) => _byName.GetValueOrDefault(name);
+
+    internal NamedType? Find(Type type) => _byType.GetValueOrDefault(type);
+
+    private PersistenceOptions Add(Type type, string name, Func<NamedType> create)
+    {
+        if (type.IsAbstract)
+        {
+            throw new ArgumentException($"The name '{name}' needs a concrete type, and {type} is abstract.");
+        }
+
+        if (_byName.ContainsKey(name) || _byType.ContainsKey(type))
+        {
+            throw new ArgumentException($"{type} cannot be added as '{name}': the type or the name was added already.");
+        }
+
+        _byName[name] = _byType[type] = create();
+        return this;
+    }
+}

@@ -1,0 +1,98 @@
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+
+namespace Milena.Akka.Persistence;
+
+/// <summary>Makes <see cref="PersistenceOptions"/> of HOCON.</summary>
+internal static class PersistenceSection
+{
+    public const string Default = "milena.persistence";
+
+    /// <summary>Akka deletes a snapshot whose save has failed. If that save had displaced the only other one, none would be left.</summary>
+    private const int MinSnapshots = 2;
+
+    /// <summary>The list of a persistence id's snapshots is one record.</summary>
+    private const int MaxSnapshots = 1000;
+
+    /// <param name="path">The section that is laid over <see cref="Default"/>.</param>
+    /// <param name="configure">Is applied after the default section, and before another one.</param>
+    /// <exception cref="ConfigurationException">A key is unknown, or a value is wrong.</exception>
+    public static PersistenceOptions Read(Config config, string path, Action<PersistenceOptions>? configure)
+    {
+        var options = new PersistenceOptions();
+        Apply(config, Default, options);
+        configure?.Invoke(options);
+        if (path != Default)
+        {
+            // Two journals must not share a topic by mistake.
+            options.Topic = "";
+            Apply(config, path, options);
+        }
+
+        var problem = options switch
+        {
+            { Topic: null or "" } => "topic is missing",
+            { Partitions: < 1 } => "partitions must be above zero",
+            { ReplicationFactor: < 1 } => "replication-factor must be above zero",
+            { MaxSnapshots: < MinSnapshots or > MaxSnapshots } => $"max-snapshots must be from {MinSnapshots} to {MaxSnapshots}",
+            { RefreshInterval.Ticks: <= 0 } => "refresh-interval must be above zero",
+            _ => null,
+        };
+        return problem is null ? options : throw new ConfigurationException($"The setting {path}.{problem}.");
+    }
+
+    private static void Apply(Config config, string path, PersistenceOptions options)
+    {
+        if (!config.HasPath(path))
+        {
+            return;
+        }
+
+        var section = config.GetValue(path).GetObject() ?? throw new ConfigurationException($"The setting {path} must be a section.");
+        foreach (var (key, value) in section.Items)
+        {
+            try
+            {
+                Apply(key, value, options);
+            }
+            catch (Exception e) when (e is FormatException or OverflowException or ArgumentException or NotSupportedException)
+            {
+                throw new ConfigurationException($"The setting {path}.{key} is wrong. {e.Message}", e);
+            }
+        }
+    }
+
+    private static void Apply(string key, HoconValue value, PersistenceOptions options)
+    {
+        switch (key)
+        {
+            case "topic":
+                options.Topic = value.GetString();
+                break;
+            case "partitions":
+                options.Partitions = value.GetInt();
+                break;
+            case "replication-factor":
+                options.ReplicationFactor = value.GetInt();
+                break;
+            case "max-snapshots":
+                options.MaxSnapshots = value.GetInt();
+                break;
+            case "refresh-interval":
+                options.RefreshInterval = value.GetTimeSpan(allowInfinite: false);
+                break;
+            case "akka-serialization":
+                options.AkkaSerialization = value.GetBoolean();
+                break;
+            case "json-types":
+                foreach (var (name, type) in (value.GetObject() ?? throw new FormatException("It must be a section.")).Items)
+                {
+                    options.AddJson(Type.GetType(type.GetString()) ?? throw new FormatException($"There is no type '{type.GetString()}'."), name);
+                }
+
+                break;
+            default:
+                throw new FormatException("There is no such setting.");
+        }
+    }
+}

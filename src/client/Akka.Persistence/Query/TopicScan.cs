@@ -1,0 +1,77 @@
+using System.Runtime.CompilerServices;
+using Akka.Persistence.Query;
+using Milena.Akka.Persistence.Storage;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Akka.Persistence.Query;
+
+/// <summary>Reads the events of all persistence ids from an offset on, with a consumer of its own and no group.</summary>
+internal static class TopicScan
+{
+    private static readonly ConsumerOptions Reading = new() { ReadCommitted = true, OffsetReset = OffsetReset.None, MaxWaitingBytes = 8 << 20 };
+
+    /// <param name="isLive">False to end after the events that exist.</param>
+    /// <returns>The events that match, each with the offsets before and after it.</returns>
+    public static async IAsyncEnumerable<(StoredEvent Event, JournalOffset Before, JournalOffset After)> ReadAsync(
+        Topics topics, Offset? offset, bool isLive, Func<StoredEvent, bool> matches, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var count = await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
+        var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, Reading);
+        await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
+        var next = await StartAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var ends = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
+        if (partitions.Any(partition => next[partition.Partition] > ends[partition]))
+        {
+            throw new ArgumentException($"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
+        }
+
+        var unread = partitions.Where(partition => isLive || next[partition.Partition] < ends[partition]).ToHashSet();
+        consumer.Assign(unread.ToDictionary(partition => partition, partition => next[partition.Partition]));
+        while (unread.Count > 0)
+        {
+            foreach (var record in await consumer.PollAsync(cancellation).ConfigureAwait(false))
+            {
+                if (!isLive && record.Offset >= ends[record.TopicPartition])
+                {
+                    continue;
+                }
+
+                var stored = new StoredEvent(record);
+                var before = matches(stored) ? new JournalOffset([.. next]) : null;
+                next[record.Partition] = record.Offset + 1;
+                if (before is not null)
+                {
+                    yield return (stored, before, new JournalOffset([.. next]));
+                }
+            }
+
+            if (!isLive)
+            {
+                var finished = unread.Where(partition => consumer.Position(partition) >= ends[partition]).ToList();
+                consumer.Unassign(finished);
+                unread.ExceptWith(finished);
+            }
+        }
+    }
+
+    private static async Task<long[]> StartAsync(
+        Consumer<string, byte[]> consumer, TopicPartition[] partitions, Offset? offset, CancellationToken cancellation)
+    {
+        switch (offset)
+        {
+            case null or NoOffset or Sequence { Value: 0 }:
+                var starts = await consumer.BeginningOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
+                return [.. partitions.Select(partition => starts[partition])];
+            case JournalOffset { Next: var next } when next.Length == partitions.Length:
+                return [.. next];
+            case JournalOffset:
+                throw new ArgumentException(
+                    $"The offset {offset} does not fit the topic '{partitions[0].Topic}', which has {partitions.Length} partitions.", nameof(offset));
+            default:
+                throw new ArgumentException(
+                    $"A query starts at NoOffset or at a {nameof(JournalOffset)}, and not at a {offset.GetType().Name}.", nameof(offset));
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Up to which sequence number the events of a persistence id count as deleted: a number as text, under <c>deleted/ID</c>.</summary>
+internal sealed class Deletions(Topics topics)
+{
+    public async Task<long> ReadAsync(string persistenceId, CancellationToken cancellation) =>
+        (await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false)).SequenceNr;
+
+    /// <summary>Moves the mark forward, never back.</summary>
+    public async Task AdvanceAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var mark = await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
+            if (mark.SequenceNr >= sequenceNr)
+            {
+                return;
+            }
+
+            try
+            {
+                var text = sequenceNr.ToString(CultureInfo.InvariantCulture);
+                await topics.Client.Keys.AppendAsync(topics.State, KeyOf(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (VersionConflictException)
+            {
+                // Another actor system has moved the mark, perhaps not as far.
+            }
+        }
+    }
+
+    private static string KeyOf(string persistenceId) => $"deleted/{persistenceId}";
+
+    private async Task<(long SequenceNr, long Version)> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
+    {
+        var page = await topics.Client.Keys.ReadLatestAsync<string, string>(topics.State, KeyOf(persistenceId), cancellation: cancellation)
+            .ConfigureAwait(false);
+        return page.Records is [var last] ? (long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture), page.Version) : (0, KeyVersion.None);
+    }
+}

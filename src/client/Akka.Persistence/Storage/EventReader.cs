@@ -1,0 +1,87 @@
+using System.Runtime.CompilerServices;
+using Milena.Client;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Reads the events of one persistence id that are not deleted.</summary>
+internal sealed class EventReader(Topics topics, Deletions deletions)
+{
+    /// <param name="refreshInterval">How often to ask for new events; null to end after those that exist.</param>
+    public async IAsyncEnumerable<StoredEvent> ReadAsync(
+        string persistenceId, long fromSequenceNr, long toSequenceNr, TimeSpan? refreshInterval,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        var from = Math.Max(fromSequenceNr, await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false) + 1);
+        if (from > toSequenceNr)
+        {
+            yield break;
+        }
+
+        var version = await FindAsync(persistenceId, from, cancellation).ConfigureAwait(false);
+        while (true)
+        {
+            var records = topics.Client.Keys.ReadAsync<string, byte[]>(topics.Events, persistenceId, version, cancellation: cancellation);
+            await foreach (var record in records.ConfigureAwait(false))
+            {
+                var stored = new StoredEvent(record);
+                var sequenceNr = stored.SequenceNr;
+                if (sequenceNr >= from && sequenceNr <= toSequenceNr)
+                {
+                    yield return stored;
+                }
+
+                if (sequenceNr >= toSequenceNr)
+                {
+                    yield break;
+                }
+
+                version = stored.Version + 1;
+            }
+
+            if (refreshInterval is not { } pause)
+            {
+                yield break;
+            }
+
+            await Task.Delay(pause, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A binary search over versions, in which each step reads one event. Sequence numbers rise with versions.</summary>
+    /// <returns>The version from which a read gives the events from <paramref name="sequenceNr"/> on.</returns>
+    private async Task<long> FindAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
+    {
+        if (sequenceNr <= 1)
+        {
+            return 0;
+        }
+
+        // The events below low come before the wanted one, and those from high on do not.
+        var low = 0L;
+        var high = (await ReadPageAsync(0, maxRecords: 0).ConfigureAwait(false)).Version + 1;
+        while (low < high)
+        {
+            var middle = low + ((high - low) / 2);
+            var page = await ReadPageAsync(middle, maxRecords: 1).ConfigureAwait(false);
+            StoredEvent? found = page.Records is [var record] ? new StoredEvent(record) : null;
+            if (found is not { } stored || stored.SequenceNr > sequenceNr)
+            {
+                high = middle;
+            }
+            else if (stored.SequenceNr < sequenceNr - 1)
+            {
+                low = stored.Version + 1;
+            }
+            else
+            {
+                return stored.SequenceNr == sequenceNr ? stored.Version : stored.Version + 1;
+            }
+        }
+
+        return low;
+
+        Task<KeyPage<string, byte[]>> ReadPageAsync(long version, int maxRecords) =>
+            topics.Client.Keys.ReadPageAsync<string, byte[]>(topics.Events, persistenceId, version, maxRecords, cancellation: cancellation);
+    }
+}

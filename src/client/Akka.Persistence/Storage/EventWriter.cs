@@ -1,0 +1,174 @@
+using System.Collections.Concurrent;
+using Akka.Persistence;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Appends events only behind the event that their writer has seen last, so that of two incarnations only one can write.</summary>
+internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions)
+{
+    private const int MaxHeads = 100_000;
+
+    /// <summary>Atomic writes share an append up to this size, which is well below the limits of client and broker.</summary>
+    private const int MaxSharedBytes = 256 << 10;
+
+    private const int MaxSharedRecords = 1000;
+
+    private readonly KeyQueue _queue = new();
+    private readonly Gaps _gaps = new();
+
+    /// <summary>Saves a read before each append. An entry may be outdated: the broker then refuses its version.</summary>
+    private readonly ConcurrentDictionary<string, Head> _heads = new();
+
+    private int _addedHeads;
+
+    /// <param name="snapshotSequenceNr">Of the snapshot from which the actor recovers, or 0.</param>
+    /// <returns>The highest stored sequence number.</returns>
+    public Task<long> RecoverAsync(string persistenceId, long snapshotSequenceNr, CancellationToken cancellation) => _queue.RunAsync(
+        persistenceId,
+        async () =>
+        {
+            var head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
+            // A snapshot that was taken after a rejection is ahead of the events, and the actor counts on from there.
+            return snapshotSequenceNr <= head.SequenceNr || _gaps.TryAdd(persistenceId, writer: null, snapshotSequenceNr + 1, head.SequenceNr)
+                ? head.SequenceNr
+                : throw Gaps.TooMany();
+        });
+
+    public Task DeleteAsync(string persistenceId, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(persistenceId, async () =>
+    {
+        // A mark beyond the last event would hide events that are written later.
+        var head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
+        await deletions.AdvanceAsync(persistenceId, Math.Min(toSequenceNr, head.SequenceNr), cancellation).ConfigureAwait(false);
+    });
+
+    /// <param name="writes">Of one incarnation, in the order of their sequence numbers.</param>
+    /// <returns>For each write, why it was rejected; null if it is stored.</returns>
+    /// <exception cref="FencedException">Another incarnation has written.</exception>
+    public Task<Exception?[]> WriteAsync(string persistenceId, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
+        _queue.RunAsync(persistenceId, () => WriteInTurnAsync(persistenceId, writes, cancellation));
+
+    private static IEnumerable<IPersistentRepresentation> EventsOf(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
+
+    private static long SizeOf(KeyRecord<byte[]> record, string persistenceId) =>
+        persistenceId.Length + record.Value!.LongLength + record.Headers!.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
+
+    private async Task<Exception?[]> WriteInTurnAsync(string persistenceId, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
+    {
+        var writer = EventsOf(writes[0]).First().WriterGuid ?? "";
+        var predecessor = _gaps.TakePredecessor(persistenceId, writer, writes[0].LowestSequenceNr);
+        var rejections = new Exception?[writes.Count];
+        var append = new Append(predecessor);
+        foreach (var (index, write) in writes.Index())
+        {
+            List<KeyRecord<byte[]>> records = [];
+            try
+            {
+                foreach (var persistent in EventsOf(write))
+                {
+                    records.Add(await StoredEvent.SerializeAsync(persistent, topics.Events, payloads, cancellation).ConfigureAwait(false));
+                }
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                rejections[index] = e;
+                continue;
+            }
+
+            var bytes = records.Sum(record => SizeOf(record, persistenceId));
+            if (append.Bytes + bytes > MaxSharedBytes || append.Records.Count + records.Count > MaxSharedRecords)
+            {
+                await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
+                append = new Append(append.LastSequenceNr);
+            }
+
+            append.Add(write, records, bytes);
+        }
+
+        await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
+        return rejections[^1] is null || _gaps.TryAdd(persistenceId, writer, writes[^1].HighestSequenceNr + 1, append.LastSequenceNr)
+            ? rejections
+            : throw Gaps.TooMany(rejections[^1]);
+    }
+
+    private async Task AppendAsync(string persistenceId, Append append, CancellationToken cancellation)
+    {
+        if (append.Records is not [var first, ..] records)
+        {
+            return;
+        }
+
+        if (!_heads.TryGetValue(persistenceId, out var head) || head.SequenceNr != append.Predecessor)
+        {
+            head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
+        }
+
+        if (head.SequenceNr != append.Predecessor)
+        {
+            throw new FencedException(persistenceId, append.FirstSequenceNr);
+        }
+
+        if (head.Version == KeyVersion.None)
+        {
+            records[0] = first with { Headers = [.. first.Headers!, Headers.Of(Headers.First, "true")] };
+        }
+
+        try
+        {
+            var version = await topics.Client.Keys.AppendRecordsAsync(topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
+                .ConfigureAwait(false);
+            Remember(persistenceId, new Head(append.LastSequenceNr, version));
+        }
+        catch (VersionConflictException e)
+        {
+            throw new FencedException(persistenceId, append.FirstSequenceNr, e);
+        }
+    }
+
+    private async Task<Head> ReadHeadAsync(string persistenceId, CancellationToken cancellation)
+    {
+        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        var page = await topics.Client.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
+            .ConfigureAwait(false);
+        var head = page.Records is [var last] ? new Head(new StoredEvent(last).SequenceNr, page.Version) : new Head(0, KeyVersion.None);
+        Remember(persistenceId, head);
+        return head;
+    }
+
+    private void Remember(string persistenceId, Head head)
+    {
+        if (!_heads.ContainsKey(persistenceId) && Interlocked.Increment(ref _addedHeads) % MaxHeads == 0)
+        {
+            _heads.Clear();
+        }
+
+        _heads[persistenceId] = head;
+    }
+
+    /// <summary>The last stored event of a persistence id.</summary>
+    private sealed record Head(long SequenceNr, long Version);
+
+    /// <summary>Whole atomic writes that are appended together.</summary>
+    /// <param name="predecessor">The sequence number that the last stored event must have.</param>
+    private sealed class Append(long predecessor)
+    {
+        public long Predecessor { get; } = predecessor;
+
+        public List<KeyRecord<byte[]>> Records { get; } = [];
+
+        public long Bytes { get; private set; }
+
+        public long FirstSequenceNr { get; private set; }
+
+        public long LastSequenceNr { get; private set; } = predecessor;
+
+        public void Add(AtomicWrite write, List<KeyRecord<byte[]>> records, long bytes)
+        {
+            FirstSequenceNr = Records.Count == 0 ? write.LowestSequenceNr : FirstSequenceNr;
+            LastSequenceNr = write.HighestSequenceNr;
+            Records.AddRange(records);
+            Bytes += bytes;
+        }
+    }
+}

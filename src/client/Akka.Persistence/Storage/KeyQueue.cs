@@ -1,0 +1,46 @@
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Runs the calls of each persistence id in their order, so that a restarted actor sees what it had begun to write.</summary>
+internal sealed class KeyQueue
+{
+    private readonly Lock _lock = new();
+
+    /// <summary>Has only the ids with a call in progress.</summary>
+    private readonly Dictionary<string, Task> _last = [];
+
+    public async Task<T> RunAsync<T>(string persistenceId, Func<Task<T>> call)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task previous;
+        lock (_lock)
+        {
+            previous = _last.GetValueOrDefault(persistenceId, Task.CompletedTask);
+            _last[persistenceId] = done.Task;
+        }
+
+        try
+        {
+            // The plug-in's actor serves all persistence ids, so it must not run their serializers.
+            await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            return await call().ConfigureAwait(false);
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                if (_last[persistenceId] == done.Task)
+                {
+                    _last.Remove(persistenceId);
+                }
+            }
+
+            done.SetResult();
+        }
+    }
+
+    public Task RunAsync(string persistenceId, Func<Task> call) => RunAsync(persistenceId, async () =>
+    {
+        await call().ConfigureAwait(false);
+        return true;
+    });
+}

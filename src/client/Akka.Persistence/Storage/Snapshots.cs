@@ -1,0 +1,145 @@
+using System.Text.Json;
+using Akka.Persistence;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Snapshots in the compacted topic: their bytes under <c>part/GUID/N</c>, and a list of them under <c>snapshots/ID</c>.</summary>
+/// <remarks>
+/// A snapshot exists while the list names it. Its parts are written before and deleted after the list changes, and are never overwritten. So a
+/// crash or a second incarnation cannot damage a snapshot. A crash between the two steps leaves unused parts behind.
+/// </remarks>
+internal sealed class Snapshots(Topics topics, Payloads payloads, int maxSnapshots)
+{
+    /// <summary>Half of the default limit of a request.</summary>
+    private const int PartBytes = 512 << 10;
+
+    private readonly KeyQueue _queue = new();
+
+    private KeyClient Keys => topics.Client.Keys;
+
+    public Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation) => _queue.RunAsync(
+        metadata.PersistenceId,
+        async () =>
+        {
+            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            var record = await payloads.WriteAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
+            var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
+            var saved = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
+            foreach (var (index, part) in parts.Index())
+            {
+                KeyRecord<byte[]>[] records = [record with { Value = part }];
+                await Keys.AppendRecordsAsync(topics.State, KeyOf(saved, index), KeyVersion.None, records, cancellation: cancellation)
+                    .ConfigureAwait(false);
+            }
+
+            await UpdateAsync(metadata.PersistenceId, entries => With(entries, saved), cancellation).ConfigureAwait(false);
+        });
+
+    public Task DeleteAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
+        persistenceId, () => UpdateAsync(persistenceId, entries => [.. entries.Where(entry => !matches(entry))], cancellation));
+
+    /// <returns>The matching snapshot with the highest sequence number; null if there is none.</returns>
+    public Task<SelectedSnapshot?> LoadAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
+        persistenceId,
+        async () =>
+        {
+            for (Entry? incomplete = null; ;)
+            {
+                var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+                if (entries.LastOrDefault(matches) is not { } entry)
+                {
+                    return null;
+                }
+
+                if (entry == incomplete)
+                {
+                    throw new InvalidDataException($"The topic '{topics.State}' lacks a part of snapshot {entry.SequenceNr} of '{persistenceId}'.");
+                }
+
+                if (await ReadPartsAsync(entry, cancellation).ConfigureAwait(false) is { } record)
+                {
+                    var metadata = new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc));
+                    return (SelectedSnapshot?)new SelectedSnapshot(metadata, await payloads.ReadAsync(record, cancellation).ConfigureAwait(false));
+                }
+
+                // Another actor system may have deleted it since the list was read.
+                incomplete = entry;
+            }
+        });
+
+    private static string KeyOf(string persistenceId) => $"snapshots/{persistenceId}";
+
+    private static string KeyOf(Entry entry, int part) => $"part/{entry.Id:N}/{part}";
+
+    private Entry[] With(Entry[] entries, Entry saved)
+    {
+        // The late snapshot of an outdated incarnation must not displace a newer one, behind which the events may be deleted.
+        var newer = entries.Where(entry => entry.SequenceNr > saved.SequenceNr).ToList();
+        var older = entries.Where(entry => entry.SequenceNr < saved.SequenceNr).TakeLast(maxSnapshots - 1 - newer.Count);
+        return [.. older, saved, .. newer];
+    }
+
+    private async Task UpdateAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var (before, version) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var after = update(before);
+            if (after.SequenceEqual(before))
+            {
+                return;
+            }
+
+            try
+            {
+                var list = JsonSerializer.SerializeToUtf8Bytes(after, JsonSerializerOptions.Web);
+                await Keys.AppendAsync(topics.State, KeyOf(persistenceId), version, list, cancellation).ConfigureAwait(false);
+            }
+            catch (VersionConflictException)
+            {
+                // Another actor system has changed the list.
+                continue;
+            }
+
+            var unused = before.Except(after).SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => KeyOf(entry, part)));
+            await Task.WhenAll(unused.Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)))
+                .ConfigureAwait(false);
+            return;
+        }
+    }
+
+    /// <returns>The entries in the order of their sequence numbers.</returns>
+    private async Task<(Entry[] Entries, long Version)> ReadListAsync(string persistenceId, CancellationToken cancellation)
+    {
+        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(persistenceId), cancellation: cancellation).ConfigureAwait(false);
+        var entries = page.Records is [{ Value: { } list }] ? JsonSerializer.Deserialize<Entry[]>(list, JsonSerializerOptions.Web) : null;
+        return (entries ?? [], page.Records.Count == 0 ? KeyVersion.None : page.Version);
+    }
+
+    /// <returns>The last part's record with the bytes of all parts; null if a part is deleted.</returns>
+    private async Task<ConsumedRecord<string, byte[]>?> ReadPartsAsync(Entry entry, CancellationToken cancellation)
+    {
+        using var bytes = new MemoryStream();
+        ConsumedRecord<string, byte[]>? last = null;
+        for (var part = 0; part < entry.Parts; part++)
+        {
+            var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(entry, part), cancellation: cancellation).ConfigureAwait(false);
+            if (page.Records is not [{ Value: { } value } record])
+            {
+                return null;
+            }
+
+            bytes.Write(value);
+            last = record;
+        }
+
+        return last is null ? null : last with { Value = bytes.ToArray() };
+    }
+
+    /// <summary>One snapshot in the list. Its JSON is stored data.</summary>
+    /// <param name="Ticks">Its timestamp, as <see cref="DateTime.Ticks"/> in UTC.</param>
+    public sealed record Entry(long SequenceNr, long Ticks, Guid Id, int Parts);
+}

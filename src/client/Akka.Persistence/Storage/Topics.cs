@@ -1,0 +1,75 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>The topic of events and the compacted topic beside it. Creates them if they are missing, and checks them.</summary>
+internal sealed class Topics(MilenaClient client, PersistenceOptions options)
+{
+    private static readonly Dictionary<string, string> OfEvents = new()
+    {
+        [KeyIndexes.Setting] = "true",
+        ["cleanup.policy"] = "delete",
+        ["retention.ms"] = "-1",
+        ["retention.bytes"] = "-1",
+    };
+
+    private static readonly Dictionary<string, string> OfState = new() { [KeyIndexes.Setting] = "true", ["cleanup.policy"] = "compact" };
+
+    private readonly Lock _lock = new();
+    private Task<int[]>? _opening;
+
+    public MilenaClient Client => client;
+
+    public string Events { get; } = options.Topic;
+
+    public string State { get; } = $"{options.Topic}-state";
+
+    /// <summary>Must complete before the topics are used. After a failure, the next call tries again.</summary>
+    /// <returns>The number of partitions of <see cref="Events"/>.</returns>
+    /// <exception cref="ClientException">A topic cannot be created, or has a setting with which it would lose data.</exception>
+    public async ValueTask<int> OpenAsync(CancellationToken cancellation)
+    {
+        Task<int[]> opening;
+        lock (_lock)
+        {
+            if (_opening is null or { IsCompleted: true, IsCompletedSuccessfully: false })
+            {
+                // Other callers share this task, so the first caller's token must not end it.
+                _opening = Task.WhenAll(EnsureAsync(Events, OfEvents, CancellationToken.None), EnsureAsync(State, OfState, CancellationToken.None));
+            }
+
+            opening = _opening;
+        }
+
+        return (await opening.WaitAsync(cancellation).ConfigureAwait(false))[0];
+    }
+
+    private async Task<int> EnsureAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    {
+        var admin = client.Admin;
+        if (await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
+        {
+            var settings = new Dictionary<string, string>(required) { [KeyIndexes.ConditionalOnlySetting] = "true" };
+            await StateTopics.CreateAsync(admin, topic, options.Partitions, options.ReplicationFactor, settings, cancellation).ConfigureAwait(false);
+        }
+
+        return await StateTopics.OnceKnownAsync(() => CheckAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<int> CheckAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    {
+        var actual = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
+        var lacking = required
+            .Where(setting => !setting.Value.Equals(actual.GetValueOrDefault(setting.Key)?.Value, StringComparison.OrdinalIgnoreCase))
+            .Select(setting => $"{setting.Key}={setting.Value}").ToList();
+        if (lacking.Count > 0)
+        {
+            throw new ClientException(ErrorCode.InvalidConfig, $"Akka.Persistence needs {string.Join(", ", lacking)} on the topic '{topic}'.");
+        }
+
+        // The client finds a new topic only when the broker that it asks knows it too.
+        await client.Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation).ConfigureAwait(false);
+        return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false)).Partitions.Count;
+    }
+}

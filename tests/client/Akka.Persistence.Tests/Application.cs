@@ -1,0 +1,83 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence;
+using Akka.Persistence.Hosting;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Milena.Client;
+using Milena.Client.Akka;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Akka.Persistence.Tests;
+
+[CollectionDefinition(Name)]
+public sealed class SharedBroker : ICollectionFixture<MilenaFixture>
+{
+    public const string Name = "broker";
+}
+
+/// <summary>An actor system that Akka.Hosting has set up with the journal.</summary>
+internal sealed class Application(IHost host, string topic) : IAsyncDisposable
+{
+    public string Topic => topic;
+
+    public ActorSystem System => host.Services.GetRequiredService<ActorSystem>();
+
+    public MilenaReadJournal Queries => System.GetMilenaReadJournal();
+
+    public static string NewTopic() => $"events-{Guid.NewGuid():N}";
+
+    public static Task<Application> StartAsync(
+        MilenaClient client, string? topic = null, Action<PersistenceOptions>? configure = null,
+        Action<AkkaPersistenceJournalBuilder>? journal = null, string hocon = "")
+    {
+        topic ??= NewTopic();
+        return StartAsync(topic, akka => akka.AddHocon(hocon, HoconAddMode.Prepend).WithMilenaClient(client).WithMilenaPersistence(
+            topic,
+            options =>
+            {
+                options.Partitions = 3;
+                options.RefreshInterval = TimeSpan.FromMilliseconds(10);
+                options.AddJson<Booked>().AddJson<Unwritable>();
+                configure?.Invoke(options);
+            },
+            journal));
+    }
+
+    public static async Task<Application> StartAsync(string topic, Action<AkkaConfigurationBuilder> configure)
+    {
+        var host = new HostBuilder().ConfigureServices(services => services.AddAkka("test", akka => configure(akka.AddHocon(
+            // The tests cause many failures in a row, which must not open the circuit breaker.
+            "akka { loglevel = OFF, stdout-loglevel = OFF, persistence.journal.milena.circuit-breaker.max-failures = 10000 }",
+            HoconAddMode.Prepend)))).Build();
+        await host.StartAsync(Wait.Token());
+        return new Application(host, topic);
+    }
+
+    public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) => Incarnation.StartAsync(System, persistenceId, recovery);
+
+    /// <summary>Stores each event by itself.</summary>
+    public async Task<Incarnation> WriteAsync(string persistenceId, params IEnumerable<object> events)
+    {
+        var actor = await RecoverAsync(persistenceId);
+        Assert.All(await actor.PersistEachAsync([.. events]), outcome => Assert.IsType<Stored>(outcome));
+        return actor;
+    }
+
+    public async Task<IReadOnlyList<T>> ToListAsync<T, TMaterialized>(Source<T, TMaterialized> source) =>
+        await source.RunWith(Sink.Seq<T>(), System.Materializer()).InTime();
+
+    public async ValueTask DisposeAsync()
+    {
+        await host.StopAsync(Wait.Token());
+        host.Dispose();
+    }
+}
+
+internal sealed record Booked(int Amount);
+
+/// <summary>An event that JSON cannot hold.</summary>
+internal sealed record Unwritable(double Amount = double.NaN);

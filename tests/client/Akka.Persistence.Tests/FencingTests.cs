@@ -1,0 +1,163 @@
+using Milena.Client;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+
+namespace Milena.Akka.Persistence.Tests;
+
+/// <summary>Several incarnations of one actor, in one actor system and in two.</summary>
+[Collection(SharedBroker.Name)]
+public sealed class FencingTests(MilenaFixture milena)
+{
+    private MilenaClient Client => milena.Broker.Client;
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestProfile.IsNightly ? 100 : 3)];
+
+    [Fact]
+    public async Task Of_incarnations_that_write_at_once_exactly_one_succeeds()
+    {
+        await using var first = await Application.StartAsync(Client);
+        await using var second = await Application.StartAsync(Client, first.Topic);
+        List<object> stored = [];
+        for (var round = 0; round < 20; round++)
+        {
+            var rivals = await Task.WhenAll(new[] { first, first, second, second }.Select(app => app.RecoverAsync("a")));
+            Assert.All(rivals, rival => Assert.Equal(stored, rival.Replayed));
+
+            var outcomes = await Task.WhenAll(rivals.Select((rival, index) => rival.PersistAtomicallyAsync(new Booked(index), new Booked(index))));
+
+            var winner = Assert.Single(outcomes.Index(), outcome => outcome.Item is Stored).Index;
+            Assert.Equal(3, outcomes.Count(outcome => outcome is Failed { Cause: FencedException }));
+            stored.AddRange(new Booked(winner), new Booked(winner));
+        }
+    }
+
+    [Fact]
+    public async Task A_rejected_event_does_not_let_its_actor_follow_the_event_of_another_incarnation()
+    {
+        await using var app = await Application.StartAsync(Client);
+        var outdated = await app.WriteAsync("a", new Booked(1));
+        await app.WriteAsync("a", new Booked(2));
+        Assert.IsType<Rejected>(await outdated.PersistAtomicallyAsync(new Unwritable()));
+
+        var failed = Assert.IsType<Failed>(await outdated.PersistAtomicallyAsync(new Booked(3)));
+
+        Assert.Equal(3, Assert.IsType<FencedException>(failed.Cause).SequenceNr);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_write_whose_response_is_lost_is_stored_once_and_fences_the_others(bool isRetried)
+    {
+        Exception? loss = null;
+        var transport = new WatchedTransport
+        {
+            Responded = (key, _) => key == ApiKey.AppendToKeys && Interlocked.Exchange(ref loss, null) is { } error
+                ? Task.FromException(error)
+                : Task.CompletedTask,
+        };
+        await using var client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers);
+        await using var app = await Application.StartAsync(client);
+        var writer = await app.WriteAsync("a", new Booked(1));
+        var rival = await app.RecoverAsync("a");
+
+        loss = isRetried ? new IOException("The connection is lost.") : new InvalidOperationException("The client gives up.");
+        Assert.IsType(isRetried ? typeof(Stored) : typeof(Failed), await writer.PersistAtomicallyAsync(new Booked(2)));
+
+        Assert.IsType<FencedException>(Assert.IsType<Failed>(await rival.PersistAtomicallyAsync(new Booked(-2))).Cause);
+        var next = await app.RecoverAsync("a");
+        Assert.Equal(JournalTests.Events(1, 2), next.Replayed);
+        Assert.Equal(new Stored(3), await next.PersistAtomicallyAsync(new Booked(3)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task An_incarnation_can_write_exactly_while_it_has_seen_all_events(int seed)
+    {
+        var random = new Random(seed);
+        await using var first = await Application.StartAsync(Client, configure: options => options.Partitions = 1);
+        await using var second = await Application.StartAsync(Client, first.Topic);
+        Model[] models = [new("a"), new("b")];
+        for (var step = 0; step < 250; step++)
+        {
+            var model = models[random.Next(models.Length)];
+            var action = random.Next(10);
+            await (model.Live.Count == 0 || action < 2
+                ? model.RecoverAsync(random.Next(2) == 0 ? first : second)
+                : model.ActAsync(model.Live[^Math.Min(model.Live.Count, random.Next(1, 3))], action, random));
+        }
+
+        Assert.All(models, model => Assert.NotEmpty(model.Events));
+    }
+
+    private sealed class Writer(Incarnation actor, int seenEvents)
+    {
+        public Incarnation Actor => actor;
+
+        public int SeenEvents { get; set; } = seenEvents;
+
+        public long SequenceNr { get; set; } = actor.RecoveredSequenceNr;
+    }
+
+    /// <summary>What the journal must hold for one persistence id.</summary>
+    private sealed class Model(string persistenceId)
+    {
+        private long _snapshot;
+        private long _deleted;
+
+        public List<(long SequenceNr, object Event)> Events { get; } = [];
+
+        public List<Writer> Live { get; } = [];
+
+        private long Highest => Events.LastOrDefault().SequenceNr;
+
+        public async Task RecoverAsync(Application app)
+        {
+            var actor = await app.RecoverAsync(persistenceId);
+            Assert.Equal(_snapshot, actor.Snapshot?.Metadata.SequenceNr ?? 0);
+            Assert.Equal(Events.Where(stored => stored.SequenceNr > Math.Max(_snapshot, _deleted)).Select(stored => stored.Event), actor.Replayed);
+            Assert.Equal(Highest, actor.RecoveredSequenceNr);
+            Live.Add(new Writer(actor, Events.Count));
+        }
+
+        public async Task ActAsync(Writer writer, int action, Random random)
+        {
+            if (action == 2 && writer.SeenEvents > 0 && Events[writer.SeenEvents - 1].SequenceNr == writer.SequenceNr)
+            {
+                await writer.Actor.SaveSnapshotAsync("state");
+                _snapshot = Math.Max(_snapshot, writer.SequenceNr);
+            }
+            else if (action == 3)
+            {
+                var to = random.NextInt64(writer.SequenceNr + 1);
+                await writer.Actor.DeleteEventsAsync(to);
+                _deleted = Math.Max(_deleted, Math.Min(to, Highest));
+            }
+            else
+            {
+                var events = Enumerable.Range(0, random.Next(1, 4))
+                    .Select(object (_) => random.Next(6) == 0 ? new Unwritable() : new Booked(random.Next())).ToArray();
+                await PersistAsync(writer, events, isAtomic: action % 2 == 0);
+            }
+        }
+
+        private async Task PersistAsync(Writer writer, object[] events, bool isAtomic)
+        {
+            var accepted = events.Select((each, index) => (SequenceNr: writer.SequenceNr + 1 + index, Event: each))
+                .Where(each => each.Event is Booked && (!isAtomic || !events.OfType<Unwritable>().Any())).ToList();
+            var last = isAtomic ? await writer.Actor.PersistAtomicallyAsync(events) : (await writer.Actor.PersistEachAsync(events))[^1];
+            writer.SequenceNr += events.Length;
+            if (accepted.Count > 0 && writer.SeenEvents < Events.Count)
+            {
+                Assert.IsType<FencedException>(Assert.IsType<Failed>(last).Cause);
+                Live.Remove(writer);
+                return;
+            }
+
+            Assert.IsType(accepted.LastOrDefault().SequenceNr == writer.SequenceNr ? typeof(Stored) : typeof(Rejected), last);
+            Events.AddRange(accepted);
+            writer.SeenEvents += accepted.Count;
+        }
+    }
+}

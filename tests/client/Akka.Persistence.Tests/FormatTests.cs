@@ -1,0 +1,119 @@
+using System.Buffers;
+using System.Globalization;
+using System.Runtime.Serialization;
+using System.Text;
+using Akka.Actor;
+using Akka.Persistence.Journal;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Akka.Persistence.Tests;
+
+/// <summary>The records as other readers see them, and records of other writers.</summary>
+[Collection(SharedBroker.Name)]
+public sealed class FormatTests(MilenaFixture milena)
+{
+    private interface IDoorEvent;
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task The_topic_has_only_events_as_plain_json_with_the_rest_in_headers()
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.AddJson<IDoorEvent>());
+        var writer = await app.WriteAsync("door", new Opened("Ann"), new Tagged(new Closed(), Enumerable.Repeat("late", 1)));
+        var saved = await writer.SaveSnapshotAsync(new Booked(7));
+        await writer.DeleteEventsAsync(1);
+
+        Assert.Equal(
+            [
+                """{"by":"Ann"} akka.sequence.nr=1 akka.type=Opened akka.writer akka.first=true""",
+                "{} akka.sequence.nr=2 akka.type=Closed akka.writer akka.tag=late milena.append.id",
+            ],
+            await ReadAsync(app.Topic, "door"));
+        Assert.Equal(["1 milena.append.id"], await ReadAsync($"{app.Topic}-state", "deleted/door"));
+        var list = Assert.Single(await ReadAsync($"{app.Topic}-state", "snapshots/door"));
+        var id = list.Split('"')[7];
+        Assert.Equal($$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1}] milena.append.id""", list);
+        Assert.Equal(["""{"amount":7} akka.type=Booked milena.append.id"""], await ReadAsync($"{app.Topic}-state", $"part/{Guid.Parse(id):N}/0"));
+    }
+
+    [Fact]
+    public async Task Serdes_with_headers_and_the_serializers_of_akka_give_their_events_back()
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
+        object[] events = [new Length(3, "m"), new Opened("Ann"), "text", 5, new Greeted(app.System.ActorOf(Props.Empty))];
+
+        await app.WriteAsync("a", events);
+
+        Assert.Equal(events, (await app.RecoverAsync("a")).Replayed);
+        Assert.StartsWith("3 akka.sequence.nr=1 akka.type=length unit=m ", (await ReadAsync(app.Topic, "a"))[0], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("akka.type", "System.Text.StringBuilder", "No type was added to the options as 'System.Text.StringBuilder'")]
+    [InlineData("akka.serializer.id", "1", "Akka's serialization, which is off")]
+    [InlineData("other", "", "neither the header akka.type nor akka.serializer.id")]
+    public async Task Without_the_serialization_of_akka_only_added_types_are_written_and_read(string header, string value, string problem)
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.AkkaSerialization = false);
+        Assert.IsType<Rejected>(await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Closed()));
+        KeyRecord<string>[] foreign = [new("{}", [new("akka.sequence.nr", "1"u8.ToArray()), new(header, Encoding.UTF8.GetBytes(value))])];
+        await Client.Keys.AppendRecordsAsync(app.Topic, "a", KeyVersion.None, foreign);
+
+        var error = await Assert.ThrowsAsync<SerializationException>(() => app.RecoverAsync("a"));
+
+        Assert.Contains($"offset 0 of {app.Topic}", error.Message, StringComparison.Ordinal);
+        Assert.Contains(problem, error.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<SerializationException>(() => app.ToListAsync(app.Queries.CurrentAllEvents()));
+    }
+
+    [Fact]
+    public async Task A_plain_producer_cannot_write_and_a_record_that_is_no_event_fails_only_its_actor()
+    {
+        await using var app = await Application.StartAsync(Client);
+        await app.WriteAsync("a", new Booked(1));
+        await Assert.ThrowsAnyAsync<ClientException>(async () => await Client.SendAsync(app.Topic, "a", "text"));
+        await Client.Keys.AppendAsync(app.Topic, "b", KeyVersion.Any, "text");
+
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("b"));
+
+        Assert.Contains("lacks the header akka.sequence.nr", error.Message, StringComparison.Ordinal);
+        Assert.Single((await app.RecoverAsync("a")).Replayed);
+    }
+
+    /// <summary>Each record's value and headers, without the random values.</summary>
+    private async Task<List<string>> ReadAsync(string topic, string key) =>
+    [
+        .. (await Client.Keys.ReadPageAsync<string, string>(topic, key)).Records.Select(record => string.Join(' ', record.Headers
+            .Select(header => header.Key is "akka.writer" or KeyIndexes.AppendIdHeader
+                ? header.Key
+                : $"{header.Key}={Encoding.UTF8.GetString(header.Value!)}")
+            .Prepend(record.Value))),
+    ];
+
+    private sealed record Opened(string By) : IDoorEvent;
+
+    private sealed record Closed : IDoorEvent;
+
+    private sealed record Greeted(IActorRef Guest);
+
+    private sealed record Length(int Value, string Unit);
+
+    private sealed class UnitInHeader : IRecordSerde<Length>
+    {
+        public ValueTask PrepareToWriteAsync(Length value, RecordPart part, CancellationToken cancellation = default) => default;
+
+        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) => default;
+
+        public void Write(Length value, IBufferWriter<byte> destination, ref RecordPart part)
+        {
+            Encoding.UTF8.GetBytes(value.Value.ToString(CultureInfo.InvariantCulture), destination);
+            part.SetHeader("unit", Encoding.UTF8.GetBytes(value.Unit));
+        }
+
+        public Length Read(ReadOnlySpan<byte> bytes, RecordPart part) =>
+            new(int.Parse(bytes, CultureInfo.InvariantCulture), Encoding.UTF8.GetString(part.FindHeader("unit")!));
+    }
+}

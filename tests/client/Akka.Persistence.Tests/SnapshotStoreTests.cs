@@ -1,0 +1,138 @@
+using Akka.Actor;
+using Akka.Persistence;
+using Milena.Client;
+using Milena.Model;
+using Milena.Support;
+using Milena.Testing;
+using AkkaPersistence = Akka.Persistence.Persistence;
+
+namespace Milena.Akka.Persistence.Tests;
+
+/// <summary>What Akka.Persistence asks of a snapshot store, in the messages that actors send to it.</summary>
+[Collection(SharedBroker.Name)]
+public sealed class SnapshotStoreTests(MilenaFixture milena)
+{
+    private static readonly DateTime Noon = new(2026, 1, 1, 12, 0, 0, DateTimeKind.Utc);
+
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task The_newest_snapshot_within_all_bounds_is_loaded()
+    {
+        await using var app = await StartWithFiveAsync();
+
+        Assert.Equal(new SelectedSnapshot(At(5), "state 5"), await LoadAsync(app, SnapshotSelectionCriteria.Latest));
+        Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(3)))?.Snapshot);
+        Assert.Equal("state 2", (await LoadAsync(app, SnapshotSelectionCriteria.Latest, toSequenceNr: 2))?.Snapshot);
+        Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(5, At(3).Timestamp)))?.Snapshot);
+        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, Noon)));
+        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, At(3).Timestamp, minSequenceNr: 4)));
+        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(3, DateTime.MaxValue, minTimestamp: At(4).Timestamp)));
+        Assert.Null((await app.RecoverAsync("other")).Snapshot);
+    }
+
+    [Fact]
+    public async Task A_deletion_removes_only_the_snapshots_that_match_it()
+    {
+        await using var app = await StartWithFiveAsync();
+
+        await AskAsync<DeleteSnapshotSuccess>(app, new DeleteSnapshot(At(5)));
+        await AskAsync<DeleteSnapshotSuccess>(app, new DeleteSnapshot(new SnapshotMetadata("a", 4, Noon)));
+        Assert.Equal([4, 3, 2, 1], await SequenceNrsAsync(app));
+        await (await app.RecoverAsync("a")).AskAsync<DeleteSnapshotSuccess>(actor => actor.DeleteSnapshot(3));
+        Assert.Equal([4, 2, 1], await SequenceNrsAsync(app));
+        await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", new SnapshotSelectionCriteria(4, At(2).Timestamp, minSequenceNr: 2)));
+        Assert.Equal([4, 1], await SequenceNrsAsync(app));
+        await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", SnapshotSelectionCriteria.Latest));
+        Assert.Empty(await SequenceNrsAsync(app));
+    }
+
+    [Fact]
+    public async Task A_snapshot_of_several_records_replaces_the_one_with_its_sequence_number()
+    {
+        await using var app = await StartWithFiveAsync();
+        var large = new byte[3_000_000];
+        new Random(1).NextBytes(large);
+
+        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(5), large));
+
+        Assert.Equal(large, (byte[])(await LoadAsync(app, SnapshotSelectionCriteria.Latest))!.Snapshot);
+        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(5), Array.Empty<byte>()));
+        Assert.Empty((byte[])(await LoadAsync(app, SnapshotSelectionCriteria.Latest))!.Snapshot);
+        Assert.Equal(5, (await LivePartsAsync(app)).Count);
+    }
+
+    [Fact]
+    public async Task Two_systems_that_save_at_once_leave_the_newest_snapshots_and_no_other_parts()
+    {
+        await using var first = await Application.StartAsync(Client, configure: options => options.MaxSnapshots = 3);
+        await using var second = await Application.StartAsync(Client, first.Topic, options => options.MaxSnapshots = 3);
+
+        await Task.WhenAll(Enumerable.Range(1, 30).Select(number =>
+            AskAsync<SaveSnapshotSuccess>(number % 2 == 0 ? first : second, new SaveSnapshot(At(number), "state"))));
+        await AskAsync<SaveSnapshotSuccess>(first, new SaveSnapshot(At(31), "state"));
+
+        Assert.Equal([31, 30, 29], await SequenceNrsAsync(second));
+        Assert.Equal(3, (await LivePartsAsync(first)).Count);
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_lacks_a_part_fails_the_recovery_and_one_that_cannot_be_serialized_fails_to_save()
+    {
+        await using var app = await Application.StartAsync(Client);
+        var actor = await app.WriteAsync("a", new Booked(1));
+        await actor.AskAsync<SaveSnapshotFailure>(persistent => persistent.SaveSnapshot(new Unwritable()));
+        await actor.SaveSnapshotAsync("state");
+        await Client.Keys.AppendAsync<string, byte[]>($"{app.Topic}-state", Assert.Single(await LivePartsAsync(app)), KeyVersion.Any, null);
+
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
+
+        Assert.Contains("lacks a part of snapshot 1 of 'a'", error.Message, StringComparison.Ordinal);
+    }
+
+    private static SnapshotMetadata At(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));
+
+    private static async Task<T> AskAsync<T>(Application app, object message) =>
+        Assert.IsType<T>(await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null).Ask(message, Wait.Timeout));
+
+    private static async Task<SelectedSnapshot?> LoadAsync(Application app, SnapshotSelectionCriteria criteria, long toSequenceNr = long.MaxValue) =>
+        (await AskAsync<LoadSnapshotResult>(app, new LoadSnapshot("a", criteria, toSequenceNr))).Snapshot;
+
+    private static async Task<List<long>> SequenceNrsAsync(Application app)
+    {
+        List<long> found = [];
+        while (await LoadAsync(app, SnapshotSelectionCriteria.Latest, found.LastOrDefault(long.MaxValue) - 1) is { } snapshot)
+        {
+            found.Add(snapshot.Metadata.SequenceNr);
+        }
+
+        return found;
+    }
+
+    private async Task<Application> StartWithFiveAsync()
+    {
+        var app = await Application.StartAsync(Client);
+        foreach (var number in Enumerable.Range(1, 5))
+        {
+            await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(number), $"state {number}"));
+        }
+
+        return app;
+    }
+
+    /// <summary>The keys of the parts that compaction would keep.</summary>
+    private async Task<HashSet<string>> LivePartsAsync(Application app)
+    {
+        var partitions = Enumerable.Range(0, 3).Select(index => new TopicPartition($"{app.Topic}-state", index)).ToList();
+        await using var consumer = Client.CreateConsumer<string, byte[]>();
+        consumer.Assign(partitions);
+        HashSet<string> keys = [];
+        for (var left = (await consumer.EndOffsetsAsync(partitions)).Values.Sum(); left > 0; left--)
+        {
+            var record = await consumer.NextAsync(Wait.Token());
+            _ = record.HasValue ? keys.Add(record.Key!) : keys.Remove(record.Key!);
+        }
+
+        return [.. keys.Where(key => key.StartsWith("part/", StringComparison.Ordinal))];
+    }
+}
