@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Views;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
@@ -37,7 +38,7 @@ internal static class QueryOptions
     /// <param name="server">The server's settings. Its processing guarantee applies to queries whose statement sets none.</param>
     public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs) => plan.View is not null
         // Nothing is visible before a commit, so a view emits only the last change of each group until then.
-        ? Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false }
+        ? Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false, Tables = TablesOf(plan.Topology) }
         : Of(plan.Settings[Guarantee] is null ? plan.Settings.With(Guarantee, server[Guarantee]) : plan.Settings, logs) with
         {
             // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the earliest records.
@@ -76,6 +77,18 @@ internal static class QueryOptions
         OnFailure = _ => FailureResponse.Stop,
         Logs = logs,
     };
+
+    /// <returns>Null if the view reads only streams.</returns>
+    private static ILookup<string, string>? TablesOf(Topology view)
+    {
+        var tables = view.Nodes.SelectMany(node => node.Stores, (node, store) => (Node: node, Store: store))
+            .Where(use => use.Store.StartsWith(ViewTopology.TablePrefix, StringComparison.Ordinal))
+            .DistinctBy(use => use.Store)
+            .ToLookup(use => TopicOf(use.Node), use => use.Store);
+        return tables.Count == 0 ? null : tables;
+
+        static string TopicOf(NodeDefinition node) => node is SourceDefinition source ? source.Topics[0] : TopicOf(node.Parents[0]);
+    }
 
     /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
     private static TimeSpan HeartbeatOf(SqlSettings settings) => FindInterval(settings, ConsumerHeartbeat, Reading.SessionTimeout / 3)

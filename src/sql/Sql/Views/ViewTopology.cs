@@ -7,6 +7,9 @@ namespace Milena.Sql.Views;
 /// <summary>Adds the steps of one plan to a topology, each once.</summary>
 internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
+    /// <summary>Begins the name of each store that keeps the rows of a source table, under the keys of its records.</summary>
+    public const string TablePrefix = "TABLE-STORE-";
+
     private readonly Dictionary<ViewNode, KRelation<object?[]>> _built = [];
     private readonly Dictionary<string, (KStream<byte[], DecodedValue[]> Records, TopicDecoder Decoder)> _topics = [];
     private int _tables;
@@ -14,7 +17,7 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     public KeyCodec Keys { get; } = new(context.Codec);
 
     /// <summary>A generated name would change with the number of steps before it.</summary>
-    public string NewTableName() => $"TABLE-STORE-{_tables++}";
+    public string NewTableName() => $"{TablePrefix}{_tables++}";
 
     public KRelation<object?[]> Of(ViewNode node)
     {

@@ -12,12 +12,14 @@ internal sealed class RunningTask
     private readonly Dictionary<TopicPartition, long> _begun = [];
     private readonly CancellationTokenSource _closing;
     private readonly Task _restoring;
+    private readonly Action _restoreEnded;
+    private Task? _comparing;
     private bool _isOpen;
 
     /// <param name="restoreEnded">Called on any thread when the restore has succeeded or failed.</param>
     public RunningTask(ThreadTask task, EmptyPartitions empty, StateRestorer restorer, Action restoreEnded, CancellationToken ending)
     {
-        (Made, Empty) = (task, empty);
+        (Made, Empty, _restoreEnded) = (task, empty, restoreEnded);
         _closing = CancellationTokenSource.CreateLinkedTokenSource(ending);
         _restoring = ServiceThreads.Inherited.Run(() => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
         _restoring.ConfigureAwait(false).GetAwaiter().OnCompleted(restoreEnded);
@@ -28,6 +30,9 @@ internal sealed class RunningTask
     public StreamTask Task => Made.Task;
 
     public EmptyPartitions Empty { get; }
+
+    /// <summary>Null without <see cref="StreamsOptions.Tables"/>.</summary>
+    public MissedTombstones? Tombstones { get; init; }
 
     /// <summary>Partitions that give no records for the moment.</summary>
     public HashSet<TopicPartition> Paused { get; } = [];
@@ -53,6 +58,18 @@ internal sealed class RunningTask
         }
 
         await _restoring;
+        if (Tombstones is not null)
+        {
+            _comparing ??= Compare(Tombstones);
+            if (!_comparing.IsCompleted)
+            {
+                return false;
+            }
+
+            await _comparing;
+            Tombstones.Repair();
+        }
+
         Task.Open();
         return _isOpen = true;
     }
@@ -107,9 +124,18 @@ internal sealed class RunningTask
     public async Task CloseAsync(Action keep)
     {
         await _closing.CancelAsync();
-        await _restoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_comparing ?? _restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Task.Close(keep);
         _closing.Dispose();
+    }
+
+    /// <summary>It runs beside the thread, like the restore: reading a whole partition may take longer than a transaction.</summary>
+    private Task Compare(MissedTombstones tombstones)
+    {
+        var committed = Task.Partitions.ToDictionary(partition => partition, partition => _begun.GetValueOrDefault(partition));
+        var comparing = ServiceThreads.Inherited.Run(() => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
+        comparing.ConfigureAwait(false).GetAwaiter().OnCompleted(_restoreEnded);
+        return comparing;
     }
 
     private bool IsCommitted(TopicPartition partition, CommittedOffset position) =>

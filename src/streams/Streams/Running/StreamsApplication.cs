@@ -391,8 +391,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                     throw;
                 }
             },
-            e => IsUnreachable(e) || e is TasksTakenException || (_setup.Options.ExactlyOnce && TransactionalCommits.IsTransient(e))
-                || _setup.Options.OnFailure(e) == FailureResponse.Restart,
+            e => IsUnreachable(e) || e is TasksTakenException or MissedTombstonesException
+                || (_setup.Options.ExactlyOnce && TransactionalCommits.IsTransient(e)) || _setup.Options.OnFailure(e) == FailureResponse.Restart,
             Restarting,
             stopping);
     }

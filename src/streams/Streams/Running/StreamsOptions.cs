@@ -151,6 +151,9 @@ public sealed record StreamsOptions
     /// </remarks>
     internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
+    /// <summary>By topic, the stores that keep its rows under its keys, and must not miss a deletion; null for none. Needs exactly-once.</summary>
+    internal ILookup<string, string>? Tables { get; init; }
+
     /// <summary>The other applications that windows and joins wait for; null for none.</summary>
     internal Upstream? Upstream { get; init; }
 

@@ -98,7 +98,7 @@ internal sealed partial class TaskExecutor(
     public async Task HandleFailureAsync(Exception error)
     {
         var mayRecur = ErrorClassifier.IsCausedByRecord(error) || ErrorClassifier.IsMemoryLimit(error);
-        if (error is TasksTakenException || TransactionalCommits.IsTransient(error) || !mayRecur)
+        if (error is TasksTakenException or MissedTombstonesException || TransactionalCommits.IsTransient(error) || !mayRecur)
         {
             return;
         }

@@ -98,7 +98,10 @@ internal sealed partial class TaskManager(
     {
         task.Output.Begin(clients.Output, clients.Producer);
         task.Task.Context.Calls.Ended += wake;
-        return new RunningTask(task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending);
+        return new RunningTask(task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
+        {
+            Tombstones = setup.Options.Tables is null ? null : new MissedTombstones(setup, task.Task),
+        };
     }
 
     /// <summary>Restores the committed offsets and times of the tasks.</summary>

@@ -16,6 +16,7 @@ internal sealed class TransactionalCommits(
     ProcessedRecords processed, MembershipCheck membership)
     : Commits(setup, output, processed)
 {
+    private readonly ApplicationSetup _setup = setup;
     private readonly StreamsOptions _options = setup.Options;
     private readonly ProducerOutput _output = output;
     private Transaction? _open;
@@ -73,6 +74,11 @@ internal sealed class TransactionalCommits(
         {
             // Output of scheduled actions also needs the group's membership check, so send one unchanged offset.
             positions = all.SelectMany(running => running.Task.Positions).Take(1).ToDictionary();
+        }
+
+        if (_options.Tables is not null)
+        {
+            await MissedTombstones.CheckAsync(_setup, all, positions);
         }
 
         var sent = Moment.Now(_options.Time);

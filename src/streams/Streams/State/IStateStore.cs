@@ -89,6 +89,12 @@ public interface IReadOnlyWindowStore<TKey, TValue> : IStateStore
     IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> FetchAll(DateTimeOffset from, DateTimeOffset to);
 }
 
+/// <summary>A store that lists its keys without decoding its entries.</summary>
+internal interface IRawKeys
+{
+    IEnumerable<byte[]> RawKeys { get; }
+}
+
 /// <summary>What a task does with each kind of store.</summary>
 internal interface IManagedStore : IStateStore
 {

@@ -7,7 +7,7 @@ namespace Milena.Streams;
 /// <summary>Stores a value and its timestamp for each key.</summary>
 internal class KeyValueStore<TKey, TValue>(
     string name, ByteMap entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
-    : IKeyValueStore<TKey, TValue>, IReadOnlyVersions<TKey, TValue>, IPersistentStore
+    : IKeyValueStore<TKey, TValue>, IReadOnlyVersions<TKey, TValue>, IPersistentStore, IRawKeys
 {
     private protected const int TimeBytes = HeadroomBytes.Headroom;
 
@@ -19,6 +19,8 @@ internal class KeyValueStore<TKey, TValue>(
     public long Count => entries.Count;
 
     public virtual string? Shape => entries.Shape;
+
+    public IEnumerable<byte[]> RawKeys => entries.Scan().Select(entry => entry.Key);
 
     public Stamped<TValue> Get(TKey key)
     {

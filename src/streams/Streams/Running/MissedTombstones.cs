@@ -1,0 +1,139 @@
+using System.IO.Hashing;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Compaction has removed tombstones that a task may not have read. The thread restarts, and its tasks repair their tables.</summary>
+internal sealed class MissedTombstonesException(TopicPartition partition)
+    : StreamsException($"Compaction has removed tombstones of {partition} that may be unread. The table is compared with its topic.");
+
+/// <summary>Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task read them.</summary>
+/// <remarks>
+/// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is committed without the repair.
+/// Before each commit, the purged offset must still be at or below what is verified. A false alarm costs only a restart and a read of the partition.
+/// </remarks>
+internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
+{
+    private const int BytesPerHash = 64;
+
+    /// <summary>No tombstone below this offset is still needed. A partition whose leader has no purged offset has no entry.</summary>
+    private readonly Dictionary<TopicPartition, long> _verified = [];
+    private readonly List<(TopicPartition Partition, long Committed, List<byte[]> Keys)> _missed = [];
+
+    /// <summary>Call it before a commit, and after its records were fetched: a broker raises the purged offset before it removes anything.</summary>
+    /// <exception cref="MissedTombstonesException">The work must not be committed.</exception>
+    public static async Task CheckAsync(
+        ApplicationSetup setup, IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    {
+        var owners = tasks.Select(running => running.Tombstones).OfType<MissedTombstones>()
+            .SelectMany(owner => owner._verified.Keys.Where(positions.ContainsKey), (owner, partition) => (partition, owner)).ToDictionary();
+        if (owners.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var (partition, purged) in await PurgedOffsets.FindAsync(setup.Client, owners.Keys, CancellationToken.None))
+        {
+            var verified = owners[partition]._verified;
+            verified[partition] = purged <= verified[partition]
+                ? Math.Max(verified[partition], positions[partition].Offset)
+                : throw new MissedTombstonesException(partition);
+        }
+    }
+
+    /// <summary>Call it when the stores are restored, and before the task's first fetch. It may run on any thread.</summary>
+    /// <param name="committed">The offset at which the task continues in each of its partitions; 0 for none.</param>
+    /// <exception cref="ClientException">The topics cannot be read.</exception>
+    public async Task FindAsync(IReadOnlyDictionary<TopicPartition, long> committed, CancellationToken cancellation)
+    {
+        var tables = setup.Options.Tables!;
+        var partitions = committed.Keys.Where(partition => tables.Contains(partition.Topic)).ToList();
+        var purgedOffsets = await PurgedOffsets.FindAsync(setup.Client, partitions, cancellation);
+        foreach (var partition in partitions)
+        {
+            var offset = committed[partition];
+            var isKnown = purgedOffsets.TryGetValue(partition, out var purged);
+            if (isKnown)
+            {
+                _verified[partition] = Math.Max(purged, offset);
+            }
+
+            if (offset > 0 && (isKnown ? purged > offset : await MayBeCompactedAsync(partition.Topic, cancellation)))
+            {
+                var stores = tables[partition.Topic].Select(name => (IRawKeys)task.Stores[name]);
+                _missed.Add((partition, offset, await FindDeletedAsync(partition, offset, purged, stores, cancellation)));
+            }
+        }
+    }
+
+    /// <summary>Queues the tombstones that <see cref="FindAsync"/> has found missing. They take the offset of the last committed record.</summary>
+    public void Repair()
+    {
+        foreach (var (partition, committed, keys) in _missed.Where(missed => missed.Keys.Count > 0 && task.Partitions.Contains(missed.Partition)))
+        {
+            var queue = task.QueueOf(partition);
+            var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.DoneTimeMs));
+            keys.ForEach(key => queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, [])));
+            Repaired(setup.Logger, setup.ApplicationId, keys.Count, partition);
+        }
+
+        _missed.Clear();
+    }
+
+    private async Task<bool> MayBeCompactedAsync(string topic, CancellationToken cancellation)
+    {
+        try
+        {
+            var configs = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
+            return configs.GetValueOrDefault("cleanup.policy")?.Value?.Contains("compact", StringComparison.OrdinalIgnoreCase) != false;
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
+        {
+            return true;
+        }
+    }
+
+    /// <summary>The stores' keys that have no value in the topic. Deleting one early is harmless: any later record of it is still read.</summary>
+    private async Task<List<byte[]>> FindDeletedAsync(
+        TopicPartition partition, long committed, long purged, IEnumerable<IRawKeys> stores, CancellationToken cancellation)
+    {
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
+        var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
+
+        // A new leader's last stable offset can be too low for a moment.
+        var end = Math.Max((await consumer.EndOffsetsAsync([partition], cancellation))[partition], Math.Max(committed, purged));
+        if (end == committed)
+        {
+            return [];
+        }
+
+        var (live, size) = (new HashSet<UInt128>(), setup.Memory.CreateSize());
+        try
+        {
+            consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = start });
+            while (!(consumer.Position(partition) >= end))
+            {
+                foreach (var record in (await consumer.PollAsync(cancellation)).Where(record => record.Key is not null))
+                {
+                    var hash = XxHash128.HashToUInt128(record.Key);
+                    _ = record.Value is null ? live.Remove(hash) : live.Add(hash);
+                }
+
+                size?.Set((long)BytesPerHash * live.Count);
+            }
+
+            // Adding a key keeps a second store of the topic from naming it again.
+            return [.. stores.SelectMany(store => store.RawKeys).Where(key => live.Add(XxHash128.HashToUInt128(key)))];
+        }
+        finally
+        {
+            size?.Set(0);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "The application {Application} has lagged behind compaction, and deletes {Count} keys that {Partition} no longer has")]
+    private static partial void Repaired(ILogger logger, string application, int count, TopicPartition partition);
+}

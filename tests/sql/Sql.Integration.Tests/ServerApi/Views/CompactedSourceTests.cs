@@ -1,0 +1,153 @@
+using Milena.Client;
+using Milena.Client.Sql;
+using Milena.Data.Modules;
+using Milena.Sql.Modules;
+using Milena.Streams;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.Sql.Integration.Tests.ServerApi.Views;
+
+/// <summary>Views and cached columns, when a node's cleaner removes records behind their back.</summary>
+[Trait("Set", "Full")]
+public sealed class CompactedSourceTests : IAsyncLifetime
+{
+    private const string Topic = "stock";
+    private const string Filler = "filler";
+
+    private InProcessCluster _cluster = null!;
+    private MilenaClient _client = null!;
+    private SqlClient _sql = null!;
+    private DateTimeOffset _time = DateTimeOffset.UtcNow;
+
+    public async Task InitializeAsync()
+    {
+        string[] arguments =
+        [
+            "--sql-listen", "127.0.0.1:0", "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+            "--set", "log.cleaner.backoff.ms=20",
+        ];
+        _cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
+        _client = _cluster[1].CreateClient();
+        _sql = new SqlClient(_cluster[1].AddressOf(SqlModule.Port)!.Authority);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _sql.Dispose();
+        await _client.DisposeAsync();
+        await _cluster[1].KillAsync();
+        await _cluster.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row()
+    {
+        await CreateTopicAsync("compact");
+        await WriteAsync("tea", 1);
+        await WriteAsync("milk", 10);
+        await WriteAsync("rice", 100);
+        await _sql.ExecuteAsync("""
+            CREATE TABLE stock (item STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');
+            CREATE MATERIALIZED VIEW total AS SELECT sum(a.n) AS n FROM stock a JOIN stock b USING (item);
+            REFRESH MATERIALIZED VIEW total;
+            PAUSE ALL;
+            """);
+        var group = (await _client.Admin.ListGroupsAsync()).Single(found => found.Id.Contains("TOTAL", StringComparison.Ordinal)).Id;
+        await Wait.WhenAsync(_cluster.NextChange, () => _client.Admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
+        Assert.Equal(111, await NumberAsync("SELECT n FROM total"));
+
+        await WriteAsync("milk", null);
+        await WriteAsync("rice", null);
+        await UntilRemovedAsync("rice");
+        await WriteAsync("rice", 1000);
+        await _sql.ExecuteAsync("RESUME ALL; REFRESH MATERIALIZED VIEW total;");
+        Assert.Equal(1001, await NumberAsync("SELECT n FROM total"));
+    }
+
+    [Fact]
+    public async Task A_running_task_that_falls_behind_commits_no_later_record_before_the_deletion()
+    {
+        await CreateTopicAsync("compact");
+        await _client.Admin.CreateTopicAsync("copy", 1);
+        await WriteAsync("milk", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>(Topic).ToTable("rows").ToStream().To("copy");
+        var options = new StreamsOptions { ExactlyOnce = true, MaxWaitingRecords = 1, Tables = new[] { "rows" }.ToLookup(_ => Topic) };
+        await using var application = builder.Start(_client, "lagging", options);
+        await Wait.WhenAsync(_cluster.NextChange, () => _client.Admin.ListGroupOffsetsAsync("lagging"), offsets => offsets.Count > 0);
+
+        // The paused task stops its fetches as soon as a record waits.
+        await application.PauseAsync();
+        await WriteAsync("first", null);
+        await UntilRemovedAsync("first");
+        await WriteAsync("milk", null);
+        await UntilRemovedAsync("milk");
+        await WriteAsync("last", 1);
+        application.Resume();
+
+        await using var consumer = _client.CreateConsumer<string, string>(options: new ConsumerOptions { ReadCommitted = true });
+        var copied = await ReadAsync(consumer, "copy", record => record.Key == "last");
+        Assert.Null(copied.Last(record => record.Key == "milk").Value);
+    }
+
+    [Fact]
+    public async Task Cached_columns_are_dropped_if_compaction_is_turned_on_and_off_between_two_queries()
+    {
+        const int count = 5000;
+        await CreateTopicAsync("delete");
+        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => _client.SendAsync(Topic, "tea", "{}", timestamp: _time).AsTask()));
+        await _sql.ExecuteAsync("CREATE STREAM stock (item STRING KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');");
+        const string query = "SELECT count(*) FROM stock WHERE item = 'tea' OR n > 0";
+        Assert.Equal(count, await NumberAsync(query));
+
+        await _client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "cleanup.policy", "compact");
+        await WriteAsync("tea", null);
+        await UntilRemovedAsync("tea");
+        await _client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "cleanup.policy", "delete");
+        await Wait.WhenAsync(
+            _cluster.NextChange,
+            () => _client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)),
+            configs => configs["cleanup.policy"].Value == "delete");
+        await WriteAsync("tea", 0);
+        Assert.Equal(1, await NumberAsync(query));
+    }
+
+    /// <summary>Reads a topic from its start up to a record.</summary>
+    private static async Task<List<ConsumedRecord<string, string>>> ReadAsync(
+        Consumer<string, string> consumer, string topic, Predicate<ConsumedRecord<string, string>> isLast)
+    {
+        consumer.Assign(new Dictionary<Model.TopicPartition, long> { [new(topic, 0)] = 0 });
+        var (records, deadline) = (new List<ConsumedRecord<string, string>>(), Wait.Token());
+        while (!records.Exists(isLast))
+        {
+            records.AddRange(await consumer.NextBatchAsync(deadline));
+        }
+
+        return records;
+    }
+
+    private Task CreateTopicAsync(string policy) => _client.Admin.CreateTopicAsync(Topic, 1, configs: new Dictionary<string, string>
+    {
+        ["cleanup.policy"] = policy,
+        ["delete.retention.ms"] = "0",
+        ["segment.ms"] = "1",
+        ["min.cleanable.dirty.ratio"] = "0",
+    });
+
+    /// <summary>Each record is more than <c>segment.ms</c> later than the one before, so it closes a segment and gives the cleaner work.</summary>
+    private async Task<long> WriteAsync(string key, int? number)
+    {
+        _time = _time.AddMilliseconds(2);
+        return (await _client.SendAsync(Topic, key, number is null ? null : $$"""{"n":{{number}}}""", timestamp: _time)).Offset;
+    }
+
+    private Task UntilRemovedAsync(string key) => Wait.UntilAsync(async () =>
+    {
+        var last = await WriteAsync(Filler, 0);
+        await using var consumer = _client.CreateConsumer<string, string>(options: new ConsumerOptions { OffsetReset = OffsetReset.Earliest });
+        return !(await ReadAsync(consumer, Topic, record => record.Offset == last)).Exists(record => record.Key == key);
+    });
+
+    private async Task<long> NumberAsync(string query) => await _sql.QueryAsync<long>(query).SingleAsync();
+}
