@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Sql.Server;
+using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 
 namespace Milena.Sql.Modules;
 
@@ -85,9 +86,18 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         NodesHandler = Node.Http.PeerHandler,
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
+        ObserveTopicSettings = ObserveTopicSettings,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
     };
+
+    private void ObserveTopicSettings(Action<string?> changed) => Node.Broker?.Metadata.Observe(change =>
+    {
+        foreach (var resource in change.ChangedConfigs.Where(resource => resource.Type is ResourceType.Topic or ResourceType.Broker))
+        {
+            changed(resource.Type == ResourceType.Topic ? resource.Name : null);
+        }
+    });
 
     /// <summary>Chooses the Connect worker for statements about connectors.</summary>
     private SqlOptions WithWorker(SqlOptions options)

@@ -87,6 +87,11 @@ public sealed record SqlOptions
     /// <summary>The number with which the ids of new queries end, in a cluster that has or had a mirror; otherwise null.</summary>
     public Func<int?> IdentitySlot { get; init; } = () => null;
 
+    /// <summary>
+    /// Registers a quick callback for each change of a topic's settings. It gets the topic, or null for a change of the brokers' defaults.
+    /// </summary>
+    public Action<Action<string?>> ObserveTopicSettings { get; init; } = _ => { };
+
     /// <summary>Says why the cluster cannot confirm now which members a group has; null if it can.</summary>
     public Func<string, string?> FindCoordinatorProblem { get; init; } = _ => null;
 

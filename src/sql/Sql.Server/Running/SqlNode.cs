@@ -85,6 +85,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _log, _changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
+        // Compaction may be turned on and off again between two queries.
+        options.ObserveTopicSettings(_reader.Cache.Forget);
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
         Others = new PeerNodes(client, address, options);

@@ -105,11 +105,12 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     }
 
     /// <summary>Drops all chunks of a topic. Reads that have begun add no more.</summary>
-    public void Forget(string topic)
+    /// <param name="topic">Null for all topics.</param>
+    public void Forget(string? topic)
     {
         lock (_gate)
         {
-            _logs.Values.Where(log => log.Topic == topic).ToList().ForEach(Close);
+            _logs.Values.Where(log => topic is null || log.Topic == topic).ToList().ForEach(Close);
         }
     }
 
