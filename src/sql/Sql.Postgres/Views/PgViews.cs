@@ -65,10 +65,11 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             && (compiled.IsUntyped || compiled.Type == PgTypes.Interval) && compiler.Cast(compiled, PgTypes.Interval) is { IsConstant: true } span
                 ? span.Evaluate([]) as Interval
                 : null;
-        if (expression is Call { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [_, var rounded, ..] } call && IsTime(rounded))
+        foreach (var call in expression.All.OfType<Call>()
+            .Where(call => call is { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [_, var rounded, ..] } && IsTime(rounded)))
         {
             // A stride or unit that fails for every row fails now.
-            var sample = new Cast(new Literal("2000-01-01"), TypeOf(rounded)!);
+            var sample = new Cast(new Literal("2000-01-01"), TypeOf(call.Arguments[1])!);
             var tried = call with { Arguments = [call.Arguments[0], sample, .. call.Arguments.Skip(2)] };
             _ = TypeOf(tried) is not null && compiler.Compile(tried) is { IsConstant: true } constant ? constant.Evaluate([]) : null;
         }
