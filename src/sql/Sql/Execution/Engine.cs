@@ -332,6 +332,10 @@ internal sealed class Engine(
         {
             host.Start(plan);
         }
+        else if (replaced is { IsPaused: false })
+        {
+            host.Pause(id);
+        }
 
         return plan;
     }

@@ -1,4 +1,6 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Sql.Execution;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Running;
 
@@ -138,6 +140,26 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         Assert.Equal([0, 0, 1], waited);
         writers.Release(plans[1].Id);
         Assert.Single((await writers.UpstreamOfAsync(plans[0], CancellationToken.None)).Topics);
+    }
+
+    [Fact]
+    public async Task No_window_waits_for_a_query_that_a_paused_plan_has_replaced()
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, "replaced_", Options);
+        await using var host = new ClusterHost(sql.Client, sql.Schemas, Options, "nowhere", null, () => { }, NullLoggerFactory.Instance);
+        var engine = new Engine(host, new Dictionary<string, string>());
+        const string Copy = "STREAM copied AS SELECT n FROM original";
+        foreach (var statement in engine.Parse(
+            $"CREATE STREAM original (n INT) WITH (KAFKA_TOPIC='original', VALUE_FORMAT='JSON', PARTITIONS=2); CREATE {Copy};"))
+        {
+            engine.Execute(statement);
+        }
+
+        var upstream = await host.Writers.UpstreamOfAsync(engine.Queries[0], CancellationToken.None);
+        Assert.Single(upstream.WritersOf("COPIED")!);
+        var replacement = (AddQuery)engine.Prepare(engine.Parse($"CREATE OR REPLACE {Copy} WHERE n > 0;")[0], engine.Settings)!;
+        engine.Apply(replacement with { IsPaused = true }, 2, "");
+        Assert.Empty(upstream.WritersOf("COPIED")!);
     }
 
     /// <summary>The reader is so far behind that it looks ahead at the timestamps.</summary>
