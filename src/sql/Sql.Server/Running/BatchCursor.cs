@@ -16,7 +16,9 @@ internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemo
         {
             var buffers = new FetchBuffers(memory);
             _reserved.Add(buffers.Bytes);
-            _consumer = new BatchConsumer(client.Cluster, buffers.Options);
+
+            // It reads one partition at a time, so that partition may fill the response.
+            _consumer = new BatchConsumer(client.Cluster, buffers.Options with { MaxPartitionBytes = buffers.Options.MaxBytes });
         }
 
         _consumer.Seek(new TopicPartition(topic, partition), offset);

@@ -48,9 +48,18 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var at = 0;
-        foreach (var step in shape.Steps)
+        for (var step = shape.First; step is not null; step = step.Next)
         {
-            if ((uint)at >= (uint)length || (~Vector128.Equals(Load(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) != 0)
+            if (step.IsSkippable)
+            {
+                (step, at) = Skip(step, ref first, at, length);
+                if (step is null)
+                {
+                    break;
+                }
+            }
+
+            if (!HasText(ref first, at, length, step))
             {
                 return false;
             }
@@ -75,6 +84,73 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
 
         return at <= length;
+    }
+
+    /// <summary>Passes the plainest values of columns that are not needed: numbers without sign and exponent, and ASCII without escapes.</summary>
+    /// <remarks>It makes no call and builds no value, so its variables stay in registers.</remarks>
+    /// <returns>The first step that it has not passed, and where that begins; null after the last.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]
+    private static (JsonStep? Step, int At) Skip(JsonStep? step, ref byte first, int at, int length)
+    {
+        for (; step is { IsSkippable: true } && HasText(ref first, at, length, step); step = step.Next)
+        {
+            var end = at + step.Length;
+            if (step.Value == JsonValue.Text)
+            {
+                if (ByteAt(ref first, end) != '"' || (end = FindStop(ref first, end + 1, length)) >= length || ByteAt(ref first, end++) != '"')
+                {
+                    break;
+                }
+            }
+            else if (step.Value != JsonValue.None)
+            {
+                var others = NonDigits(ref first, end);
+                var digits = BitOperations.TrailingZeroCount(others);
+                if ((uint)(digits - 1) >= step.PlainDigits || (ByteAt(ref first, end) == '0' && digits > 1))
+                {
+                    break;
+                }
+
+                end += digits;
+                if (ByteAt(ref first, end) != step.Follower)
+                {
+                    // A count that stops at the end of the 16 bytes finds a digit in place of the follower.
+                    var places = BitOperations.TrailingZeroCount(others & (others - 1)) - digits - 1;
+                    if (ByteAt(ref first, end) != '.' || (uint)(places - 1) >= step.PlainPlaces
+                        || ByteAt(ref first, end += places + 1) != step.Follower)
+                    {
+                        break;
+                    }
+                }
+            }
+
+            at = end;
+        }
+
+        return (step, at);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool HasText(ref byte first, int at, int length, JsonStep step) =>
+        (uint)at < (uint)length && (~Vector128.Equals(Load(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) == 0;
+
+    /// <returns>The position of the next quote, backslash, control character or byte beyond ASCII; at least the length if there is none.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int FindStop(ref byte first, int at, int length)
+    {
+        while (true)
+        {
+            // As signed numbers, the bytes beyond ASCII are below the space too.
+            var next = Load(ref first, at);
+            var stops = (Vector128.Equals(next, Vector128.Create((byte)'"')) | Vector128.Equals(next, Vector128.Create((byte)'\\'))
+                | Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte()).ExtractMostSignificantBits();
+            if (stops != 0 || at >= length)
+            {
+                return at + BitOperations.TrailingZeroCount(stops);
+            }
+
+            at += Vector128<byte>.Count;
+        }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -219,23 +295,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             return Declined;
         }
 
-        var end = at;
-        uint stops;
-        while (true)
-        {
-            // As signed numbers, the bytes beyond ASCII are below the space too.
-            var next = Load(ref first, end);
-            stops = (Vector128.Equals(next, Vector128.Create((byte)'"')) | Vector128.Equals(next, Vector128.Create((byte)'\\'))
-                | Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte()).ExtractMostSignificantBits();
-            if (stops != 0 || end >= length)
-            {
-                break;
-            }
-
-            end += Vector128<byte>.Count;
-        }
-
-        end += BitOperations.TrailingZeroCount(stops);
+        var end = FindStop(ref first, at, length);
         if (end >= length || (ByteAt(ref first, end) != '"' && (end = FindEndOfUnicode(bytes[..length], end)) < 0))
         {
             return Declined;

@@ -38,11 +38,33 @@ internal sealed class JsonStep
 
     /// <summary>Null if the value is only checked.</summary>
     public ColumnBuilder? Builder;
+
+    /// <summary>Null for the step that ends the object.</summary>
+    public JsonStep? Next;
+
+    /// <summary>Whether the value is only checked, and is a number or a text, or there is none.</summary>
+    public bool IsSkippable;
+
+    /// <summary>The most digits before and after the point with which a number needs no further check.</summary>
+    public uint PlainDigits, PlainPlaces;
+
+    /// <summary>The byte after the value.</summary>
+    public byte Follower;
+
+    /// <summary>Completes the step, once its value is known.</summary>
+    public void Precede(JsonStep? next)
+    {
+        const int maxDigits = 15;
+        (Next, Follower) = (next, next?.Text[0] ?? 0);
+        IsSkippable = Builder is null && Value is not (JsonValue.Boolean or JsonValue.Other);
+        PlainDigits = (uint)Math.Clamp(WholeDigits, 0, maxDigits);
+        PlainPlaces = (uint)(Value == JsonValue.Double ? maxDigits : Scale);
+    }
 }
 
 /// <summary>The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its spaces.</summary>
 /// <param name="Missing">The needed columns that such a record has no field for.</param>
-internal sealed record JsonShape(JsonStep[] Steps, ColumnBuilder[] Missing)
+internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
 {
     /// <summary>Bounds the memory of a shape.</summary>
     private const int MaxSteps = 512;
@@ -88,9 +110,17 @@ internal sealed record JsonShape(JsonStep[] Steps, ColumnBuilder[] Missing)
         }
 
         // Like the general reader, a shape ignores what follows the object.
-        return TryAddText(json[end..(int)reader.BytesConsumed], steps)
-            ? new JsonShape([.. steps], [.. builders.Where((_, column) => !found.Contains(column)).OfType<ColumnBuilder>()])
-            : null;
+        if (!TryAddText(json[end..(int)reader.BytesConsumed], steps))
+        {
+            return null;
+        }
+
+        for (var index = 0; index < steps.Count; index++)
+        {
+            steps[index].Precede(steps.ElementAtOrDefault(index + 1));
+        }
+
+        return new JsonShape(steps[0], [.. builders.Where((_, column) => !found.Contains(column)).OfType<ColumnBuilder>()]);
     }
 
     /// <summary>As <see cref="JsonFormat"/> does: by the exact name, or else by the name in upper case.</summary>

@@ -41,6 +41,23 @@ internal struct RecordPlaces
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ReadVarint(ReadOnlySpan<byte> records, ref int at)
     {
+        // Lengths and offsets nearly always have one or two bytes.
+        if ((uint)at < (uint)records.Length && (uint)(at + 1) < (uint)records.Length)
+        {
+            int low = records[at], high = records[at + 1];
+            if (low < 0x80)
+            {
+                at++;
+                return (low >> 1) ^ -(low & 1);
+            }
+
+            if (high < 0x80)
+            {
+                at += 2;
+                return (((low & 0x7F) >> 1) | (high << 6)) ^ -(low & 1);
+            }
+        }
+
         var raw = 0UL;
         for (var shift = 0; shift < 64 && (uint)at < (uint)records.Length; shift += 7)
         {
