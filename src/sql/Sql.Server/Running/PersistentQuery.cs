@@ -19,11 +19,17 @@ internal sealed partial class PersistentQuery(
     private const string Fix = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
 
+    /// <summary>The state of an ended query is collected at once if the heap is at most so many times as large.</summary>
+    private const int MaxHeapPerState = 8;
+
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
     private readonly Retries _retries = new();
     private Task? _running;
     private volatile StreamsApplication? _application;
+
+    /// <summary>The memory that the last attempt had reserved when it ended.</summary>
+    private long _stateBytes;
 
     /// <summary>The name of the consumer group, and the prefix of the query's internal topics.</summary>
     public string ApplicationId { get; } = options.GroupOf(plan);
@@ -52,6 +58,12 @@ internal sealed partial class PersistentQuery(
         await _stopping.CancelAsync();
         await (_running ?? before);
         _stopping.Dispose();
+        _application = null;
+        if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
+        {
+            // State is in the oldest generation, which is otherwise collected only after the heap has grown by as much again.
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
     }
 
     private async Task RunAsync()
@@ -108,6 +120,7 @@ internal sealed partial class PersistentQuery(
         }
         finally
         {
+            _stateBytes = budget.Bytes;
             await ending.CancelAsync();
             SqlMetrics.Remove(application);
         }

@@ -23,6 +23,8 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
     /// <summary>Memory that the owner uses up before it draws from the shared budget; null for none.</summary>
     public ServiceMemory? Dedicated { get; init; }
 
+    public long Bytes => Volatile.Read(ref _bytes);
+
     private long MaxBytes => IsLongLived ? memory.MaxBytes / 4 * 3 : memory.MaxBytes;
 
     /// <summary>Reserves bytes, or releases them if the number is negative. Does nothing after disposal.</summary>

@@ -33,6 +33,8 @@ internal sealed class StatementBudget : IDisposable
 
     public ServiceMemory Memory { get; }
 
+    public long Bytes => _account.Bytes;
+
     public bool IsPersistent => _account.IsLongLived;
 
     public CancellationToken Cancellation { get; set; }
