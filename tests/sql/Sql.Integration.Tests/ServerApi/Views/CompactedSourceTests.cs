@@ -25,7 +25,8 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         string[] arguments =
         [
             "--sql-listen", "127.0.0.1:0", "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
-            "--set", "log.cleaner.backoff.ms=20",
+            "--set", "log.cleaner.backoff.ms=20", "--set", "allow.everyone.if.no.acl.found=true",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         ];
         _cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _client = _cluster[1].CreateClient();
@@ -40,9 +41,14 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         await _cluster.DisposeAsync();
     }
 
-    [Fact]
-    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row()
+    [Theory]
+    [InlineData(AclPermission.Allow)]
+    [InlineData(AclPermission.Deny)]
+    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row(AclPermission toPurgedOffsets)
     {
+        var all = new AclRule(AclResourceType.Cluster, "kafka-cluster", "Service:sql", AclOperation.All);
+        (await _client.Admin.CreateAclsAsync([all, all with { Operation = AclOperation.ClusterAction, Permission = toPurgedOffsets }]))
+            .ThrowIfFailed();
         await CreateTopicAsync("compact");
         await WriteAsync("tea", 1);
         await WriteAsync("milk", 10);
