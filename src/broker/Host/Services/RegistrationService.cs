@@ -57,7 +57,7 @@ internal sealed class RegistrationService(
         BrokerRegistrationRequest.Feature[] tokens = configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 }
             ? [new() { Name = TokenDecisions.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 }]
             : [];
-        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature, ScheduleTopics.Feature }
+        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature, ScheduleTopics.Feature, KeyIndexFeature.Name }
             .Select(name => new BrokerRegistrationRequest.Feature { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
         return new BrokerRegistrationRequest
         {

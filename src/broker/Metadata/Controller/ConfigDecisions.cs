@@ -145,6 +145,7 @@ public static class AlterConfigsDecision
         if (target.Type == ConfigResourceType.Topic
             && (TopicSettingRules.CheckTogether(altered)
                 ?? TopicSettingRules.CheckTier(current, altered, context.Settings)
+                ?? KeyIndexFeature.Check(image, current, altered)
                 ?? KeyIndexRules.CheckChange(current, altered, image.FindTopic(target.Name)?.Partitions.Length ?? 0)) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);

@@ -61,7 +61,7 @@ public static class CreateTopicsDecision
                 $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
-        if ((CheckConfigs(topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics)) is { } wrongConfig)
+        if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics)) is { } wrongConfig)
         {
             return Rejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
         }
@@ -93,7 +93,7 @@ public static class CreateTopicsDecision
         };
     }
 
-    private static string? CheckConfigs(CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
+    private static string? CheckConfigs(MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
     {
         foreach (var config in topic.Configs)
         {
@@ -110,6 +110,7 @@ public static class CreateTopicsDecision
 
         var configs = topic.Configs.ToDictionary(config => config.Name, config => config.Value!);
         return TopicSettingRules.CheckTogether(configs)
+            ?? KeyIndexFeature.Check(image, ImmutableDictionary<string, string>.Empty, configs)
             ?? TopicSettingRules.CheckTier(ImmutableDictionary<string, string>.Empty, configs, context.Settings);
     }
 
