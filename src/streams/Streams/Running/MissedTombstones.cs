@@ -12,7 +12,7 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
 /// <summary>Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task read them.</summary>
 /// <remarks>
 /// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is committed without the repair.
-/// Before each commit, the purged offset must still be at or below what is verified. A false alarm costs only a restart and a read of the partition.
+/// No commit passes a purged offset that is not verified. A false alarm costs a restart and a read of the partition, and drops expired rows.
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
@@ -36,10 +36,17 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
 
         foreach (var (partition, purged) in await PurgedOffsets.FindAsync(setup.Client, owners.Keys, CancellationToken.None))
         {
-            var verified = owners[partition]._verified;
-            verified[partition] = purged <= verified[partition]
-                ? Math.Max(verified[partition], positions[partition].Offset)
-                : throw new MissedTombstonesException(partition);
+            var (verified, offset) = (owners[partition]._verified, positions[partition].Offset);
+            if (purged <= verified[partition])
+            {
+                verified[partition] = Math.Max(verified[partition], offset);
+            }
+            else if (offset >= purged)
+            {
+                throw new MissedTombstonesException(partition);
+            }
+
+            // Otherwise the offset is safe to commit, because a start there repairs too. A task far behind a busy cleaner keeps its progress so.
         }
     }
 
@@ -60,7 +67,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
                 _verified[partition] = Math.Max(purged, offset);
             }
 
-            if (offset > 0 && (isKnown ? purged > offset : await MayBeCompactedAsync(partition.Topic, cancellation)))
+            if (offset > 0 && (isKnown ? purged > offset : await MayBeCompactedAsync(partition, cancellation)))
             {
                 var stores = tables[partition.Topic].Select(name => (IRawKeys)task.Stores[name]);
                 _missed.Add((partition, offset, await FindDeletedAsync(partition, offset, purged, stores, cancellation)));
@@ -82,16 +89,25 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         _missed.Clear();
     }
 
-    private async Task<bool> MayBeCompactedAsync(string topic, CancellationToken cancellation)
+    private async Task<bool> MayBeCompactedAsync(TopicPartition partition, CancellationToken cancellation)
     {
         try
         {
-            var configs = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
+            var configs = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(partition.Topic), cancellation);
             return configs.GetValueOrDefault("cleanup.policy")?.Value?.Contains("compact", StringComparison.OrdinalIgnoreCase) != false;
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
         {
-            return true;
+            // Retention removes keys too, and their rows must stay. It has removed none while the partition starts at 0.
+            var starts = await setup.Client.Admin.ListOffsetsAsync(
+                new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: cancellation);
+            if (starts[partition].Offset == 0)
+            {
+                return true;
+            }
+
+            NotCompared(setup.Logger, setup.ApplicationId, partition);
+            return false;
         }
     }
 
@@ -136,4 +152,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "The application {Application} has lagged behind compaction, and deletes {Count} keys that {Partition} no longer has")]
     private static partial void Repaired(ILogger logger, string application, int count, TopicPartition partition);
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "The application {Application} cannot tell whether it has missed tombstones of {Partition}. Allow it DescribeConfigs on the topic")]
+    private static partial void NotCompared(ILogger logger, string application, TopicPartition partition);
 }
