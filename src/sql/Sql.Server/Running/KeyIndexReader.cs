@@ -21,6 +21,9 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     /// <summary>For so long, a topic without an index is not asked again. A scan is right also if the topic has got one since.</summary>
     private static readonly TimeSpan AbsenceLifetime = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a query waits for an index that is being built, before it scans.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>When each topic was found to have no index.</summary>
     private readonly BoundedCache<string, long> _absent = new(MaxKnownTopics);
 
@@ -28,9 +31,11 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     public async Task<bool> HasIndexAsync(string topic, byte[] key, CancellationToken cancellation)
     {
         _absent.Forget(topic);
+        using var probe = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        probe.CancelAfter(ProbeTimeout);
         try
         {
-            await client.Keys.ReadPageAsync<byte[], byte[]>(topic, key, maxRecords: 0, cancellation: cancellation);
+            await client.Keys.ReadPageAsync<byte[], byte[]>(topic, key, maxRecords: 0, cancellation: probe.Token);
             return true;
         }
         catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.UnsupportedVersion)
@@ -38,9 +43,9 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             _absent.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
             return false;
         }
-        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
+        catch (Exception e) when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            // The scan reports the missing topic.
+            // The scan needs no index, and reports a missing topic, leader or permission itself.
             return false;
         }
     }
