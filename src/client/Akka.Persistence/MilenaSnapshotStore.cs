@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
@@ -10,6 +11,20 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 {
     private readonly Snapshots _snapshots = Store.OfPlugin(Context.System, config).Snapshots;
 
+    /// <summary>Akka's deletion after a failed save is skipped: it would hit a good snapshot with the same sequence number.</summary>
+    private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
+
+    /// <inheritdoc/>
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is SaveSnapshotFailure failure)
+        {
+            _failedSaves.AddOrUpdate(failure.Metadata, failure);
+        }
+
+        return false;
+    }
+
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -20,11 +35,13 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
         _snapshots.SaveAsync(metadata, snapshot, cancellationToken);
 
     /// <inheritdoc/>
-    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _snapshots.DeleteAsync(
-        metadata.PersistenceId,
-        // An actor that deletes by sequence number gives no time.
-        entry => entry.SequenceNr == metadata.SequenceNr && (metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks),
-        cancellationToken);
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _failedSaves.Remove(metadata)
+        ? Task.CompletedTask
+        : _snapshots.DeleteAsync(
+            metadata.PersistenceId,
+            // An actor that deletes by sequence number gives no time.
+            entry => entry.SequenceNr == metadata.SequenceNr && (metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks),
+            cancellationToken);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>

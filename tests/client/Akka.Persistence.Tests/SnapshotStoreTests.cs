@@ -90,6 +90,18 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         Assert.Contains("lacks a part of snapshot 1 of 'a'", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_failed_save_leaves_the_earlier_snapshot_with_its_sequence_number()
+    {
+        await using var app = await Application.StartAsync(Client);
+        var actor = await app.WriteAsync("a", new Booked(1));
+        await actor.SaveSnapshotAsync("state");
+
+        await actor.AskAsync<SaveSnapshotFailure>(persistent => persistent.SaveSnapshot(new Unwritable()));
+
+        Assert.Equal("state", (await app.RecoverAsync("a")).Snapshot?.Snapshot);
+    }
+
     private static SnapshotMetadata At(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));
 
     private static async Task<T> AskAsync<T>(Application app, object message) =>
