@@ -51,6 +51,15 @@ public sealed class FormatTests(MilenaFixture milena)
         Assert.StartsWith("3 akka.sequence.nr=1 akka.type=length unit=m ", (await ReadAsync(app.Topic, "a"))[0], StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_serde_that_cannot_prepare_fails_the_write()
+    {
+        var outage = new IOException("The registry is down.");
+        await using var app = await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(outage), "length"));
+
+        Assert.Equal(new Failed(outage), await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Length(3, "m")));
+    }
+
     [Theory]
     [InlineData("akka.type", "System.Text.StringBuilder", "No type was added to the options as 'System.Text.StringBuilder'")]
     [InlineData("akka.serializer.id", "1", "Akka's serialization, which is off")]
@@ -101,9 +110,10 @@ public sealed class FormatTests(MilenaFixture milena)
 
     private sealed record Length(int Value, string Unit);
 
-    private sealed class UnitInHeader : IRecordSerde<Length>
+    private sealed class UnitInHeader(Exception? outage = null) : IRecordSerde<Length>
     {
-        public ValueTask PrepareToWriteAsync(Length value, RecordPart part, CancellationToken cancellation = default) => default;
+        public ValueTask PrepareToWriteAsync(Length value, RecordPart part, CancellationToken cancellation = default) =>
+            outage is null ? default : ValueTask.FromException(outage);
 
         public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) => default;
 

@@ -63,16 +63,9 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         foreach (var (index, write) in writes.Index())
         {
             List<KeyRecord<byte[]>> records = [];
-            try
+            rejections[index] = await SerializeAsync(write, records, cancellation).ConfigureAwait(false);
+            if (rejections[index] is not null)
             {
-                foreach (var persistent in EventsOf(write))
-                {
-                    records.Add(await StoredEvent.SerializeAsync(persistent, topics.Events, payloads, cancellation).ConfigureAwait(false));
-                }
-            }
-            catch (Exception e) when (!cancellation.IsCancellationRequested)
-            {
-                rejections[index] = e;
                 continue;
             }
 
@@ -90,6 +83,26 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         return rejections[^1] is null || _gaps.TryAdd(persistenceId, writer, writes[^1].HighestSequenceNr + 1, append.LastSequenceNr)
             ? rejections
             : throw Gaps.TooMany(rejections[^1]);
+    }
+
+    /// <returns>Why the write is rejected; null if <paramref name="records"/> has got all its events.</returns>
+    private async ValueTask<Exception?> SerializeAsync(AtomicWrite write, List<KeyRecord<byte[]>> records, CancellationToken cancellation)
+    {
+        foreach (var persistent in EventsOf(write))
+        {
+            // An error here is no fault of the event, so it fails the write. After a rejection, the actor would go on without the event.
+            await payloads.PrepareAsync(StoredEvent.PayloadOf(persistent), topics.Events, cancellation).ConfigureAwait(false);
+            try
+            {
+                records.Add(StoredEvent.Serialize(persistent, topics.Events, payloads));
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                return e;
+            }
+        }
+
+        return null;
     }
 
     private async Task AppendAsync(string persistenceId, Append append, CancellationToken cancellation)

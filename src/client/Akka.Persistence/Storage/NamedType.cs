@@ -8,7 +8,9 @@ internal abstract class NamedType
 {
     public static NamedType Json(Type type, string name) => (NamedType)Activator.CreateInstance(typeof(NamedType<>).MakeGenericType(type), name)!;
 
-    public abstract ValueTask<KeyRecord<byte[]>> WriteAsync(object payload, string topic, CancellationToken cancellation);
+    public abstract ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation);
+
+    public abstract KeyRecord<byte[]> Write(object payload, string topic);
 
     public abstract ValueTask<object?> ReadAsync(byte[] bytes, RecordPart part, CancellationToken cancellation);
 }
@@ -20,13 +22,15 @@ internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
     {
     }
 
-    public override async ValueTask<KeyRecord<byte[]>> WriteAsync(object payload, string topic, CancellationToken cancellation)
+    public override ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation) =>
+        serde is IRecordSerde<T> ofRecord ? ofRecord.PrepareToWriteAsync((T)payload, PartOf(topic), cancellation) : default;
+
+    public override KeyRecord<byte[]> Write(object payload, string topic)
     {
-        var part = new RecordPart(topic, isKey: false, [Headers.Of(Headers.TypeName, name)]);
+        var part = PartOf(topic);
         var bytes = new ArrayBufferWriter<byte>();
         if (serde is IRecordSerde<T> ofRecord)
         {
-            await ofRecord.PrepareToWriteAsync((T)payload, part, cancellation).ConfigureAwait(false);
             ofRecord.Write((T)payload, bytes, ref part);
         }
         else
@@ -39,4 +43,6 @@ internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
 
     public override async ValueTask<object?> ReadAsync(byte[] bytes, RecordPart part, CancellationToken cancellation) =>
         await serde.ReadAsync(bytes, part, cancellation).ConfigureAwait(false);
+
+    private RecordPart PartOf(string topic) => new(topic, isKey: false, [Headers.Of(Headers.TypeName, name)]);
 }

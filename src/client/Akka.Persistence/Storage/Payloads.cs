@@ -9,11 +9,15 @@ namespace Milena.Akka.Persistence.Storage;
 /// <remarks>A type name in a record is only looked up among the added types. Akka's serializers resolve their own manifests.</remarks>
 internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions options)
 {
-    public async ValueTask<KeyRecord<byte[]>> WriteAsync(object payload, string topic, CancellationToken cancellation)
+    /// <summary>Lets the serde fetch what <see cref="Write"/> needs, such as a schema from a registry.</summary>
+    public ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation) =>
+        options.Find(payload.GetType())?.PrepareAsync(payload, topic, cancellation) ?? default;
+
+    public KeyRecord<byte[]> Write(object payload, string topic)
     {
         if (options.Find(payload.GetType()) is { } named)
         {
-            return await named.WriteAsync(payload, topic, cancellation).ConfigureAwait(false);
+            return named.Write(payload, topic);
         }
 
         if (!options.AkkaSerialization)

@@ -24,7 +24,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, int maxSnapsho
         async () =>
         {
             await topics.OpenAsync(cancellation).ConfigureAwait(false);
-            var record = await payloads.WriteAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
+            await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
+            var record = payloads.Write(snapshot, topics.State);
             var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
             var saved = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
             foreach (var (index, part) in parts.Index())

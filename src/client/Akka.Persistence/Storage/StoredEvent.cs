@@ -19,11 +19,12 @@ internal readonly struct StoredEvent(ConsumedRecord<string, byte[]> record)
     public IEnumerable<string> Tags =>
         record.Headers.Where(header => header.Key == Headers.Tag).Select(header => Encoding.UTF8.GetString(header.Value ?? []));
 
-    public static async ValueTask<KeyRecord<byte[]>> SerializeAsync(
-        IPersistentRepresentation persistent, string topic, Payloads payloads, CancellationToken cancellation)
+    public static object PayloadOf(IPersistentRepresentation persistent) => persistent.Payload is Tagged tagged ? tagged.Payload : persistent.Payload;
+
+    public static KeyRecord<byte[]> Serialize(IPersistentRepresentation persistent, string topic, Payloads payloads)
     {
-        var (payload, tags) = persistent.Payload is Tagged tagged ? (tagged.Payload, tagged.Tags) : (persistent.Payload, null);
-        var record = await payloads.WriteAsync(payload, topic, cancellation).ConfigureAwait(false);
+        var tags = persistent.Payload is Tagged tagged ? tagged.Tags : null;
+        var record = payloads.Write(PayloadOf(persistent), topic);
         List<KeyValuePair<string, byte[]?>> headers =
         [
             Headers.Of(Headers.SequenceNr, persistent.SequenceNr),
