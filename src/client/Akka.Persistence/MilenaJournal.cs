@@ -13,6 +13,9 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 {
     private readonly Store _store = Store.OfPlugin(Context.System, config);
 
+    /// <summary>Akka does not tell a plug-in's methods which actor they serve, and calls some of them after it has handled the message.</summary>
+    private readonly AsyncLocal<Caller?> _caller = new();
+
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _store.Writer.RecoverAsync(persistenceId, fromSequenceNr, cancellationToken);
@@ -28,7 +31,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         }
 
         var replayed = 0L;
-        var events = _store.Reader.ReadAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, CancellationToken.None);
+        var events = _store.Reader.ReadAsync(
+            persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, _caller.Value?.DeletedTo, CancellationToken.None);
         await foreach (var stored in events.ConfigureAwait(false))
         {
             recoveryCallback(await stored.DeserializeAsync(_store.Payloads, CancellationToken.None).ConfigureAwait(false));
@@ -36,6 +40,24 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
             {
                 return;
             }
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        _caller.Value = message switch
+        {
+            ReplayMessages replay => BeginReplay(replay),
+            _ => null,
+        };
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _caller.Value = null;
         }
     }
 
@@ -59,4 +81,15 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         _store.Writer.DeleteAsync(persistenceId, toSequenceNr, cancellationToken);
+
+    private Caller BeginReplay(ReplayMessages replay)
+    {
+        var incarnation = _store.Incarnations.Of(replay.PersistentActor, replay.PersistenceId);
+        var caller = new Caller(replay.PersistentActor, incarnation.DeletedTo);
+        // After a restart, the actor may recover without loading a snapshot.
+        incarnation.DeletedTo = null;
+        return caller;
+    }
+
+    private sealed record Caller(IActorRef Actor, long? DeletedTo);
 }

@@ -9,7 +9,7 @@ namespace Milena.Akka.Persistence;
 /// <summary>The snapshot store plug-in. Akka creates it from the configuration.</summary>
 public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 {
-    private readonly Snapshots _snapshots = Store.OfPlugin(Context.System, config).Snapshots;
+    private readonly Store _store = Store.OfPlugin(Context.System, config);
 
     /// <summary>Akka's deletion after a failed save is skipped: it would hit a good snapshot with the same sequence number.</summary>
     private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
@@ -28,16 +28,16 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _snapshots.LoadAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+        _store.Snapshots.LoadAsync(_store.Incarnations.Of(Sender, persistenceId), entry => Matches(criteria, entry), cancellationToken);
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
-        _snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+        _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _failedSaves.Remove(metadata)
         ? Task.CompletedTask
-        : _snapshots.DeleteAsync(
+        : _store.Snapshots.DeleteAsync(
             metadata.PersistenceId,
             // An actor that deletes by sequence number gives no time.
             entry => entry.SequenceNr == metadata.SequenceNr && (metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks),
@@ -45,7 +45,7 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
+        _store.Snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
 
     private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry) =>
         entry.SequenceNr >= criteria.MinSequenceNr && entry.SequenceNr <= criteria.MaxSequenceNr

@@ -45,6 +45,40 @@ public sealed class FencingTests(MilenaFixture milena)
         Assert.Equal(3, Assert.IsType<FencedException>(failed.Cause).SequenceNr);
     }
 
+    [Fact]
+    public async Task A_recovery_replays_the_events_that_were_deleted_after_its_snapshot_was_chosen()
+    {
+        var chosen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var transport = new WatchedTransport
+        {
+            Asking = (_, request) =>
+            {
+                if (request is ReadKeyRequest read && read.Key.Span.StartsWith("part/"u8))
+                {
+                    chosen.TrySetResult();
+                }
+            },
+            Responded = (_, _) => chosen.Task.IsCompleted ? deleted.Task : Task.CompletedTask,
+        };
+        await using var client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers);
+        await using var first = await Application.StartAsync(Client);
+        await using var second = await Application.StartAsync(client, first.Topic);
+        var writer = await first.WriteAsync("a", new Booked(1));
+        await writer.SaveSnapshotAsync("one");
+        var recovering = second.RecoverAsync("a");
+        await chosen.Task.InTime();
+
+        await writer.PersistAtomicallyAsync(JournalTests.Events(2, 3));
+        await writer.SaveSnapshotAsync("three");
+        await writer.DeleteEventsAsync(3);
+        deleted.SetResult();
+
+        var recovered = await recovering;
+        Assert.Equal("one", recovered.Snapshot?.Snapshot);
+        Assert.Equal(JournalTests.Events(2, 3), recovered.Replayed);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

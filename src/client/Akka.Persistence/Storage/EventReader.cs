@@ -7,12 +7,13 @@ namespace Milena.Akka.Persistence.Storage;
 internal sealed class EventReader(Topics topics, Deletions deletions)
 {
     /// <param name="refreshInterval">How often to ask for new events; null to end after those that exist.</param>
+    /// <param name="deletedTo">The deletion mark that applies; null for the current one.</param>
     public async IAsyncEnumerable<StoredEvent> ReadAsync(
-        string persistenceId, long fromSequenceNr, long toSequenceNr, TimeSpan? refreshInterval,
+        string persistenceId, long fromSequenceNr, long toSequenceNr, TimeSpan? refreshInterval, long? deletedTo,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         await topics.OpenAsync(cancellation).ConfigureAwait(false);
-        var from = Math.Max(fromSequenceNr, await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false) + 1);
+        var from = Math.Max(fromSequenceNr, (deletedTo ?? await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false)) + 1);
         if (from > toSequenceNr)
         {
             yield break;

@@ -10,7 +10,7 @@ namespace Milena.Akka.Persistence.Storage;
 /// A snapshot exists while the list names it. Its parts are written before and deleted after the list changes, and are never overwritten. So a
 /// crash or a second incarnation cannot damage a snapshot. A crash between the two steps leaves unused parts behind.
 /// </remarks>
-internal sealed class Snapshots(Topics topics, Payloads payloads, int maxSnapshots)
+internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions deletions, int maxSnapshots)
 {
     /// <summary>Half of the default limit of a request.</summary>
     private const int PartBytes = 512 << 10;
@@ -42,10 +42,14 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, int maxSnapsho
         persistenceId, () => UpdateAsync(persistenceId, entries => [.. entries.Where(entry => !matches(entry))], cancellation));
 
     /// <returns>The matching snapshot with the highest sequence number; null if there is none.</returns>
-    public Task<SelectedSnapshot?> LoadAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
-        persistenceId,
+    public Task<SelectedSnapshot?> LoadAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
+        actor.PersistenceId,
         async () =>
         {
+            var persistenceId = actor.PersistenceId;
+            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            // A later mark may rely on a snapshot that this load does not see.
+            actor.DeletedTo = await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
             for (Entry? incomplete = null; ;)
             {
                 var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);

@@ -24,7 +24,7 @@ internal sealed class Store
         var deletions = new Deletions(Topics);
         Reader = new EventReader(Topics, deletions);
         Writer = new EventWriter(Topics, Payloads, deletions);
-        Snapshots = new Snapshots(Topics, Payloads, Options.MaxSnapshots);
+        Snapshots = new Snapshots(Topics, Payloads, deletions, Options.MaxSnapshots);
     }
 
     public PersistenceOptions Options { get; }
@@ -38,6 +38,8 @@ internal sealed class Store
     public EventWriter Writer { get; }
 
     public Snapshots Snapshots { get; }
+
+    public Incarnations Incarnations { get; } = new();
 
     public static Store OfPlugin(ActorSystem system, Config plugin) => Of(system, plugin.GetString("settings", PersistenceSection.Default));
 

@@ -1,0 +1,26 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>What the journal and the snapshot store tell each other about one persistent actor. Akka's messages order their accesses.</summary>
+internal sealed class Incarnation(string persistenceId)
+{
+    public string PersistenceId => persistenceId;
+
+    /// <summary>The deletion mark from before the actor's snapshot was loaded, until the replay begins.</summary>
+    public long? DeletedTo { get; set; }
+}
+
+/// <summary>Keeps an <see cref="Incarnation"/> for as long as the reference of its actor is in use.</summary>
+internal sealed class Incarnations
+{
+    private readonly ConditionalWeakTable<IActorRef, Incarnation> _byActor = [];
+
+    /// <returns>A blank one if the actor is unknown, or asks about another persistence id than its own.</returns>
+    public Incarnation Of(IActorRef? actor, string persistenceId)
+    {
+        var known = actor is null ? null : _byActor.GetValue(actor, _ => new Incarnation(persistenceId));
+        return known?.PersistenceId == persistenceId ? known : new Incarnation(persistenceId);
+    }
+}
