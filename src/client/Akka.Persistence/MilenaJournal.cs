@@ -17,8 +17,12 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     private readonly AsyncLocal<Caller?> _caller = new();
 
     /// <inheritdoc/>
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.RecoverAsync(persistenceId, fromSequenceNr, cancellationToken);
+    public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        var highest = await _store.Writer.RecoverAsync(persistenceId, fromSequenceNr, cancellationToken).ConfigureAwait(false);
+        _store.Incarnations.Of(_caller.Value?.Actor, persistenceId).StoredTo = Math.Max(highest, fromSequenceNr);
+        return highest;
+    }
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -49,6 +53,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         _caller.Value = message switch
         {
             ReplayMessages replay => BeginReplay(replay),
+            WriteMessages write => new Caller(write.PersistentActor, DeletedTo: null),
             _ => null,
         };
         try
@@ -70,9 +75,14 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         await Task.WhenAll(writes.Index().GroupBy(write => write.Item.PersistenceId).Select(async ofId =>
         {
             var results = await _store.Writer.WriteAsync(ofId.Key, [.. ofId.Select(write => write.Item)], cancellationToken).ConfigureAwait(false);
+            var incarnation = _store.Incarnations.Of(_caller.Value?.Actor, ofId.Key);
             foreach (var (write, rejection) in ofId.Zip(results))
             {
                 rejections[write.Index] = rejection;
+                if (rejection is null)
+                {
+                    incarnation.StoredTo = write.Item.HighestSequenceNr;
+                }
             }
         })).ConfigureAwait(false);
         return rejections.ToImmutableList();

@@ -32,7 +32,11 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
-        _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+        // Another incarnation can store an event under a rejected number, which the snapshot would hide.
+        metadata.SequenceNr > _store.Incarnations.Of(Sender, metadata.PersistenceId).StoredTo
+            ? Task.FromException(new InvalidOperationException(
+                $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."))
+            : _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _failedSaves.Remove(metadata)

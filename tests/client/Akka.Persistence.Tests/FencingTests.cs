@@ -1,3 +1,4 @@
+using Akka.Persistence;
 using Milena.Client;
 using Milena.Protocol;
 using Milena.Support;
@@ -43,6 +44,20 @@ public sealed class FencingTests(MilenaFixture milena)
         var failed = Assert.IsType<Failed>(await outdated.PersistAtomicallyAsync(new Booked(3)));
 
         Assert.Equal(3, Assert.IsType<FencedException>(failed.Cause).SequenceNr);
+    }
+
+    [Fact]
+    public async Task A_snapshot_after_a_rejected_event_cannot_hide_the_event_of_another_incarnation()
+    {
+        await using var app = await Application.StartAsync(Client);
+        var outdated = await app.WriteAsync("a", new Booked(1));
+        Assert.IsType<Rejected>(await outdated.PersistAtomicallyAsync(new Unwritable()));
+        var rival = await app.WriteAsync("a", new Booked(2));
+
+        await outdated.AskAsync<SaveSnapshotFailure>(actor => actor.SaveSnapshot("one"));
+
+        Assert.Equal(JournalTests.Events(1, 2), (await app.RecoverAsync("a")).Replayed);
+        Assert.Equal(2, (await rival.SaveSnapshotAsync("two")).SequenceNr);
     }
 
     [Fact]
@@ -161,6 +176,10 @@ public sealed class FencingTests(MilenaFixture milena)
             {
                 await writer.Actor.SaveSnapshotAsync("state");
                 _snapshot = Math.Max(_snapshot, writer.SequenceNr);
+            }
+            else if (action == 2 && writer.SequenceNr > 0)
+            {
+                await writer.Actor.AskAsync<SaveSnapshotFailure>(actor => actor.SaveSnapshot("after a rejection"));
             }
             else if (action == 3)
             {

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
+using Akka.Actor;
 using Akka.Persistence;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
+using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Milena.Akka.Persistence.Tests;
 
@@ -73,12 +75,12 @@ public sealed class JournalTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_actor_writes_on_from_a_snapshot_that_was_taken_after_a_rejection()
+    public async Task An_actor_writes_on_from_a_snapshot_that_is_ahead_of_its_events()
     {
         await using var app = await Application.StartAsync(Client);
-        var writer = await app.WriteAsync("a", Events(1, 1));
-        Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Unwritable()));
-        await writer.SaveSnapshotAsync("one");
+        await app.WriteAsync("a", Events(1, 1));
+        await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null)
+            .Ask<SaveSnapshotSuccess>(new SaveSnapshot(new SnapshotMetadata("a", 2, DateTime.UtcNow), "one"), Wait.Timeout);
 
         Assert.IsType<Stored>(await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Booked(3)));
 

@@ -30,7 +30,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         async () =>
         {
             var head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
-            // A snapshot that was taken after a rejection is ahead of the events, and the actor counts on from there.
+            // Another snapshot store may have a snapshot that is ahead of the events, and the actor counts on from there.
             return snapshotSequenceNr <= head.SequenceNr || _gaps.TryAdd(persistenceId, writer: null, snapshotSequenceNr + 1, head.SequenceNr)
                 ? head.SequenceNr
                 : throw Gaps.TooMany();

@@ -10,6 +10,9 @@ internal sealed class Incarnation(string persistenceId)
 
     /// <summary>The deletion mark from before the actor's snapshot was loaded, until the replay begins.</summary>
     public long? DeletedTo { get; set; }
+
+    /// <summary>Up to where the actor has recovered or stored events; null if it uses another journal.</summary>
+    public long? StoredTo { get; set; }
 }
 
 /// <summary>Keeps an <see cref="Incarnation"/> for as long as the reference of its actor is in use.</summary>
