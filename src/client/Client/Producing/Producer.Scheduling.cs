@@ -9,7 +9,7 @@ public sealed partial class Producer
     /// <summary>Sends one record to a schedule topic, from which the cluster delivers it to that topic's target at a given time.</summary>
     /// <param name="topic">A topic with the setting <c>milena.schedule.target</c>.</param>
     /// <param name="keys">Writes the key. Like <paramref name="values"/>, it is called with the name of the target.</param>
-    /// <param name="deliverAt">At most 366 days ahead. A time that has passed delivers the record at once.</param>
+    /// <param name="deliverAt">At most 366 days ahead. A time that has passed delivers the record at once. It replaces a time in the headers.</param>
     /// <param name="id">Names the schedule; null for the key. A schedule replaces the waiting one of its name.</param>
     /// <returns>Completes with the record's place in the schedule topic when it is acknowledged.</returns>
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
@@ -30,7 +30,12 @@ public sealed partial class Producer
         }
 
         var dueMs = Math.Max(Schedules.ToDueMs(deliverAt), Schedules.MinEpochMs);
-        headers = [.. headers ?? [], new(Schedules.AtHeader, Encoding.ASCII.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture)))];
+        headers =
+        [
+            // A forwarded record may have a time already, and the broker rejects a schedule with two.
+            .. headers?.Where(header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader)) ?? [],
+            new(Schedules.AtHeader, Encoding.ASCII.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture))),
+        ];
         return SendToScheduleTopicAsync(topic, key, value, keys, values, id, headers, cancellation);
     }
 

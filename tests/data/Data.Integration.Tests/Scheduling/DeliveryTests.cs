@@ -151,6 +151,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.SendAsync(source, "key", "value", Headers("trace=1"));
         await Client.SendAsync<string, string>(source, "key", value: null);
         await Client.SendAsync<string, string>(source, key: null, "keyless");
+        await Client.SendAsync(source, "key", "timed", Headers("milena.deliver.after=1d", "milena.deliver.at=never", "milena.deliver.key=other"));
         var attempts = new Recorded<(long Offset, string? Key, string? Value, int Headers)>();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddMilenaClient(node.Cluster.BootstrapServers).AddMilenaConsumer<string, string>(
@@ -165,9 +166,11 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         using var host = builder.Build();
         await host.StartAsync();
 
-        var all = await attempts.WhenCountAsync(6);
-        Assert.Equal([(0L, "key", "value", 1), (1L, "key", null, 0), (2L, null, "keyless", 0)], all.Distinct());
-        await retries.StatusAsync(node.Node, status => status.Delivered == 3);
+        var all = await attempts.WhenCountAsync(8);
+        Assert.Equal(
+            [(0L, "key", "value", 1), (1L, "key", null, 0), (2L, null, "keyless", 0), (3L, "key", "timed", 3), (3L, "key", "timed", 0)],
+            all.Distinct());
+        await retries.StatusAsync(node.Node, status => status.Delivered == 4);
 
         var producer = host.Services.GetRequiredService<IMilenaProducer>();
         var later = new SendOptions<string, string> { DeliverAt = Tomorrow, ScheduleId = "id" };
