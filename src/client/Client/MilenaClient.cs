@@ -165,6 +165,10 @@ public sealed class MilenaClient : IAsyncDisposable
     public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, CancellationToken cancellation = default) =>
         Producer.CancelScheduleAsync(topic, key, SerdeOf<TKey>(), cancellation);
 
+    /// <inheritdoc cref="Producer.CancelScheduleByIdAsync"/>
+    public ValueTask<RecordPosition> CancelScheduleByIdAsync(string topic, string id, CancellationToken cancellation = default) =>
+        Producer.CancelScheduleByIdAsync(topic, id, cancellation);
+
     /// <summary>Another producer, with a buffer and options of its own. To be disposed before this client.</summary>
     public Producer CreateProducer(ProducerOptions options) => new(_cluster, options);
 

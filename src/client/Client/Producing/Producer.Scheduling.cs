@@ -40,10 +40,15 @@ public sealed partial class Producer
     }
 
     /// <summary>Cancels a waiting schedule. Nothing happens if there is none, or if it was delivered.</summary>
-    /// <param name="key">The key of the schedule, or its id if it has one.</param>
+    /// <param name="key">The key of a schedule without an id. For one with an id, use <see cref="CancelScheduleByIdAsync"/>.</param>
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
     public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation = default) =>
         SendToScheduleTopicAsync(topic, key, value: null, keys, Serdes.For<byte[]>(), id: null, headers: null, cancellation);
+
+    /// <summary>Cancels the waiting schedule that was given this id. Nothing happens if there is none, or if it was delivered.</summary>
+    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
+    public ValueTask<RecordPosition> CancelScheduleByIdAsync(string topic, string id, CancellationToken cancellation = default) =>
+        CancelScheduleAsync(topic, Encoding.UTF8.GetBytes(id), Serdes.For<byte[]>(), cancellation);
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
     internal async Task<string> FindScheduleTargetAsync(string topic, CancellationToken cancellation) =>

@@ -93,6 +93,19 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [Fact]
+    public async Task An_id_cancels_its_schedule_whatever_the_serde_of_the_keys()
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        var json = Serdes.Json<string>();
+        await Client.Producer.ScheduleAsync(topic.Name, "key", "value", json, json, Now, id: "first");
+        await topic.StatusAsync(node.Node, status => status.Pending == 1);
+
+        await Client.CancelScheduleByIdAsync(topic.Name, "first");
+
+        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Delivered: 0 });
+    }
+
+    [Fact]
     public async Task A_rejected_record_stays_overdue_and_blocks_no_other()
     {
         var topic = await CreateAsync(Client, settings: $"{Paused}=true");
