@@ -17,7 +17,8 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 /// its schedules, it aborts, and neither readers nor compaction regard its tombstones. Otherwise it writes the target and commits. So a tombstone
 /// only ever erases the schedule that was delivered, and a record that comes later is a new schedule.
 /// </remarks>
-internal sealed class Delivery(MilenaClient client, SchedulePartition partition, ScheduleReader reader, ScheduleIndex index) : IAsyncDisposable
+internal sealed class Delivery(
+    MilenaClient client, SchedulePartition partition, ScheduleReader reader, ScheduleIndex index, Func<string?> findObstacle) : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
     private static readonly DeliveryResult Overtaken = new(IsCommitted: false, []);
@@ -41,7 +42,10 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
 
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
     public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, CancellationToken cancellation) => InTransactionAsync(
-        async producer => await ClaimAsync(producer, schedules, cancellation) ? await SendAsync(producer, schedules, cancellation) : Overtaken,
+        // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
+        async producer => await ClaimAsync(producer, schedules, cancellation) && findObstacle() is null
+            ? await SendAsync(producer, schedules, cancellation)
+            : Overtaken,
         cancellation);
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;

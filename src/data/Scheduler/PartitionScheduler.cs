@@ -101,7 +101,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await using var abort = closing.Token.Register(() => _ = client.AbortAsync());
         await using var stop = stopping.Register(() => closing.CancelAfter(CloseTimeout));
         await using var reader = new ScheduleReader(client, _partition, index, _logger);
-        await using var delivery = new Delivery(client, _partition, reader, index);
+        await using var delivery = new Delivery(client, _partition, reader, index, _findObstacle);
         await delivery.TakeOverAsync(stopping);
         await reader.ReadToEndAsync(stopping);
         (_index, _failure) = (index, null);

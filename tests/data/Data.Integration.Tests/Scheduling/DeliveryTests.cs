@@ -93,6 +93,28 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [Fact]
+    public async Task A_pause_stops_a_delivery_that_waits_for_a_transaction()
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        await Client.ScheduleAsync(topic.Name, "key", "value", Now);
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
+        var transaction = await producer.BeginTransactionAsync();
+        await producer.CancelScheduleByIdAsync(topic.Name, "other");
+        await topic.SetAsync(Paused, "false");
+        await using var uncommitted = Client.CreateConsumer<string, string>([topic.Name], group: null);
+        Assert.Equal("key", (await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Key);
+
+        await topic.SetAsync(Paused, "true");
+        await topic.StatusAsync(node.Node, status => status.Problem == $"Delivery is paused by {Paused}.");
+        await transaction.AbortAsync();
+
+        // This read waits for the end of the scheduler's transaction, and finds no tombstone.
+        Assert.Equal("value", Assert.Single(await topic.ReadAllAsync(topic.Name)).Value);
+        await topic.SetAsync(Paused, "false");
+        Assert.Equal("value", (await topic.ReceiveAsync(1))[0].Value);
+    }
+
+    [Fact]
     public async Task An_id_cancels_its_schedule_whatever_the_serde_of_the_keys()
     {
         var topic = await CreateAsync(Client, settings: $"{Paused}=true");
