@@ -94,6 +94,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var notes = new List<string>();
         var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
             .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
+        await CheckScheduleTargetsAsync(topics, created, cancellation).ConfigureAwait(false);
         (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         var groups = new GroupRestore(_admin, notes);
         var restored = 0;
@@ -215,6 +216,27 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return append || filled.Count == 0
             ? existing
             : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+    }
+
+    /// <exception cref="BackupException">Brokers would reject the records of a schedule topic, because its target is missing.</exception>
+    private async Task CheckScheduleTargetsAsync(List<BackupTopic> topics, Dictionary<string, NewTopic> created, CancellationToken cancellation)
+    {
+        HashSet<string>? names = null;
+        foreach (var topic in topics.Where(
+            topic => topic.Settings.ContainsKey(Schedules.TargetSetting) && topic.Partitions.Any(partition => partition.Records > 0)))
+        {
+            var target = created.TryGetValue(topic.Name, out var planned)
+                ? planned.Configs![Schedules.TargetSetting]
+                : (await _admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false))
+                    .GetValueOrDefault(Schedules.TargetSetting)?.Value;
+            names ??= [.. (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(listed => listed.Name)];
+            if (!string.IsNullOrEmpty(target) && !created.ContainsKey(target) && !names.Contains(target))
+            {
+                throw new BackupException(
+                    $"The schedule topic '{topic.Name}' delivers to '{target}', which does not exist: restore that topic too, or create it first. "
+                        + "Nothing was changed.");
+            }
+        }
     }
 
     /// <summary>The topic with its final settings.</summary>

@@ -49,6 +49,30 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
         await AssertContinuesAsync("timers");
     }
 
+    [Fact]
+    public async Task A_schedule_topic_is_not_restored_while_its_target_is_missing()
+    {
+        await FillAsync("bells");
+        var folder = Directory.CreateTempSubdirectory();
+        try
+        {
+            var store = new FolderStore(folder.FullName);
+            await new ClusterBackup(Source, store).RunAsync(topic => topic == "bells-later");
+            var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), TopicsOnly: true);
+
+            var error = await Assert.ThrowsAsync<BackupException>(() => new ClusterRestore(Own, store).RunAsync(options));
+
+            Assert.Contains("delivers to 'bells', which does not exist", error.Message, StringComparison.Ordinal);
+            Assert.DoesNotContain(await Own.Admin.ListTopicsAsync(), topic => topic.Name == "bells-later");
+            await Own.Admin.CreateTopicAsync("bells", 1);
+            Assert.Equal(1, (await new ClusterRestore(Own, store).RunAsync(options)).Topics);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
     /// <summary>Leaves a paused schedule topic at the source with a delivered, a cancelled, a due and a waiting schedule.</summary>
     private async Task FillAsync(string target)
     {
