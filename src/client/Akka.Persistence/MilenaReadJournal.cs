@@ -81,7 +81,8 @@ public sealed class MilenaReadJournal :
     private async IAsyncEnumerable<EventEnvelope> ReadByIdAsync(
         string persistenceId, long from, long to, TimeSpan? refreshInterval, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var stored in _store.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation).ConfigureAwait(false))
+        var events = _store.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
+        await foreach (var stored in events.ConfigureAwait(false))
         {
             var offset = new Sequence(stored.SequenceNr);
             foreach (var envelope in await EnvelopesAsync(stored, offset, offset, cancellation).ConfigureAwait(false))
