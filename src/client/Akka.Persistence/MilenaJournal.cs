@@ -17,12 +17,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     private readonly AsyncLocal<Caller?> _caller = new();
 
     /// <inheritdoc/>
-    public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
-    {
-        var highest = await _store.Writer.RecoverAsync(persistenceId, fromSequenceNr, cancellationToken).ConfigureAwait(false);
-        _store.Incarnations.Of(_caller.Value?.Actor, persistenceId).StoredTo = Math.Max(highest, fromSequenceNr);
-        return highest;
-    }
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _store.Writer.RecoverAsync(_store.Incarnations.Of(_caller.Value?.Actor, persistenceId), fromSequenceNr, cancellationToken);
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -74,15 +70,11 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         var rejections = new Exception?[writes.Count];
         await Task.WhenAll(writes.Index().GroupBy(write => write.Item.PersistenceId).Select(async ofId =>
         {
-            var results = await _store.Writer.WriteAsync(ofId.Key, [.. ofId.Select(write => write.Item)], cancellationToken).ConfigureAwait(false);
-            var incarnation = _store.Incarnations.Of(_caller.Value?.Actor, ofId.Key);
+            var actor = _store.Incarnations.Of(_caller.Value?.Actor, ofId.Key);
+            var results = await _store.Writer.WriteAsync(actor, [.. ofId.Select(write => write.Item)], cancellationToken).ConfigureAwait(false);
             foreach (var (write, rejection) in ofId.Zip(results))
             {
                 rejections[write.Index] = rejection;
-                if (rejection is null)
-                {
-                    incarnation.StoredTo = write.Item.HighestSequenceNr;
-                }
             }
         })).ConfigureAwait(false);
         return rejections.ToImmutableList();

@@ -33,7 +33,7 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
         // Another incarnation can store an event under a rejected number, which the snapshot would hide.
-        metadata.SequenceNr > _store.Incarnations.Of(Sender, metadata.PersistenceId).StoredTo
+        _store.Incarnations.Of(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr)
             ? Task.FromException(new InvalidOperationException(
                 $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."))
             : _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);

@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Akka.Persistence.Journal;
 using Milena.Client;
 using Milena.Protocol;
 using Milena.Support;
@@ -44,6 +45,21 @@ public sealed class FencingTests(MilenaFixture milena)
         var failed = Assert.IsType<Failed>(await outdated.PersistAtomicallyAsync(new Booked(3)));
 
         Assert.Equal(3, Assert.IsType<FencedException>(failed.Cause).SequenceNr);
+    }
+
+    [Fact]
+    public async Task An_event_adapter_that_throws_fails_the_write_and_leaves_no_gap()
+    {
+        await using var app = await Application.StartAsync(
+            Client, journal: journal => journal.AddWriteEventAdapter<ThrowingAdapter>("throwing", [typeof(string)]));
+        var writer = await app.WriteAsync("a", new Booked(1));
+
+        var failed = Assert.IsType<Failed>(await writer.PersistAtomicallyAsync("not adaptable"));
+
+        Assert.Equal("The event cannot be adapted.", failed.Cause.GetBaseException().Message);
+        var next = await app.RecoverAsync("a");
+        Assert.Equal(JournalTests.Events(1, 1), next.Replayed);
+        Assert.Equal(new Stored(2), await next.PersistAtomicallyAsync(new Booked(2)));
     }
 
     [Fact]
@@ -138,6 +154,13 @@ public sealed class FencingTests(MilenaFixture milena)
         }
 
         Assert.All(models, model => Assert.NotEmpty(model.Events));
+    }
+
+    internal sealed class ThrowingAdapter : IWriteEventAdapter
+    {
+        public string Manifest(object evt) => "";
+
+        public object ToJournal(object evt) => throw new InvalidOperationException("The event cannot be adapted.");
     }
 
     private sealed class Writer(Incarnation actor, int seenEvents)

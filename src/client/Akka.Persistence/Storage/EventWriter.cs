@@ -16,7 +16,6 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private const int MaxSharedRecords = 1000;
 
     private readonly KeyQueue _queue = new();
-    private readonly Gaps _gaps = new();
 
     /// <summary>Saves a read before each append. An entry may be outdated: the broker then refuses its version.</summary>
     private readonly ConcurrentDictionary<string, Head> _heads = new();
@@ -25,15 +24,14 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
     /// <param name="snapshotSequenceNr">Of the snapshot from which the actor recovers, or 0.</param>
     /// <returns>The highest stored sequence number.</returns>
-    public Task<long> RecoverAsync(string persistenceId, long snapshotSequenceNr, CancellationToken cancellation) => _queue.RunAsync(
-        persistenceId,
+    public Task<long> RecoverAsync(Incarnation actor, long snapshotSequenceNr, CancellationToken cancellation) => _queue.RunAsync(
+        actor.PersistenceId,
         async () =>
         {
-            var head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
-            // Another snapshot store may have a snapshot that is ahead of the events, and the actor counts on from there.
-            return snapshotSequenceNr <= head.SequenceNr || _gaps.TryAdd(persistenceId, writer: null, snapshotSequenceNr + 1, head.SequenceNr)
-                ? head.SequenceNr
-                : throw Gaps.TooMany();
+            var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+            actor.StoredTo = head.SequenceNr;
+            actor.SnapshotSequenceNr = snapshotSequenceNr;
+            return head.SequenceNr;
         });
 
     public Task DeleteAsync(string persistenceId, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(persistenceId, async () =>
@@ -46,18 +44,19 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     /// <param name="writes">Of one incarnation, in the order of their sequence numbers.</param>
     /// <returns>For each write, why it was rejected; null if it is stored.</returns>
     /// <exception cref="FencedException">Another incarnation has written.</exception>
-    public Task<Exception?[]> WriteAsync(string persistenceId, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
-        _queue.RunAsync(persistenceId, () => WriteInTurnAsync(persistenceId, writes, cancellation));
+    public Task<Exception?[]> WriteAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
+        _queue.RunAsync(actor.PersistenceId, () => WriteInTurnAsync(actor, writes, cancellation));
 
     private static IEnumerable<IPersistentRepresentation> EventsOf(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
 
     private static long SizeOf(KeyRecord<byte[]> record, string persistenceId) =>
         persistenceId.Length + record.Value!.LongLength + record.Headers!.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
 
-    private async Task<Exception?[]> WriteInTurnAsync(string persistenceId, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
+    private async Task<Exception?[]> WriteInTurnAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
     {
-        var writer = EventsOf(writes[0]).First().WriterGuid ?? "";
-        var predecessor = _gaps.TakePredecessor(persistenceId, writer, writes[0].LowestSequenceNr);
+        var persistenceId = actor.PersistenceId;
+        // Sequence numbers must rise, also if the actor has missed a write from before its restart.
+        var predecessor = Math.Min(actor.StoredTo ?? long.MaxValue, writes[0].LowestSequenceNr - 1);
         var rejections = new Exception?[writes.Count];
         var append = new Append(predecessor);
         foreach (var (index, write) in writes.Index())
@@ -80,9 +79,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         }
 
         await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
-        return rejections[^1] is null || _gaps.TryAdd(persistenceId, writer, writes[^1].HighestSequenceNr + 1, append.LastSequenceNr)
-            ? rejections
-            : throw Gaps.TooMany(rejections[^1]);
+        actor.StoredTo = append.LastSequenceNr;
+        return rejections;
     }
 
     /// <returns>Why the write is rejected; null if <paramref name="records"/> has got all its events.</returns>

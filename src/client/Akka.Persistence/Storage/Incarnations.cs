@@ -11,8 +11,14 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>The deletion mark from before the actor's snapshot was loaded, until the replay begins.</summary>
     public long? DeletedTo { get; set; }
 
-    /// <summary>Up to where the actor has recovered or stored events; null if it uses another journal.</summary>
+    /// <summary>The last stored event that the actor has recovered or written, or 0; null if it uses another journal.</summary>
+    /// <remarks>The actor's own number can be higher, because a rejected event uses one up.</remarks>
     public long? StoredTo { get; set; }
+
+    /// <summary>Of the snapshot from which the actor has recovered, or 0. Another snapshot store may have one that is ahead of the events.</summary>
+    public long SnapshotSequenceNr { get; set; }
+
+    public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > SnapshotSequenceNr;
 }
 
 /// <summary>Keeps an <see cref="Incarnation"/> for as long as the reference of its actor is in use.</summary>
