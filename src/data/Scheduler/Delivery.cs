@@ -4,7 +4,7 @@ using Milena.Model;
 namespace Milena.Scheduler;
 
 /// <summary>How a transaction has ended.</summary>
-/// <param name="Rejected">The schedules that the target has rejected for their content. The transaction was then aborted.</param>
+/// <param name="Rejected">The schedules whose record or tombstone was rejected for its content. The transaction was then aborted.</param>
 internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule Schedule, string Reason)> Rejected);
 
 /// <summary>Moves schedules to their target in transactions. After a <see cref="ClientException"/>, the next call uses a new producer.</summary>
@@ -43,9 +43,8 @@ internal sealed class Delivery(
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
     public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, CancellationToken cancellation) => InTransactionAsync(
         // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
-        async producer => await ClaimAsync(producer, schedules, cancellation) && findObstacle() is null
-            ? await SendAsync(producer, schedules, cancellation)
-            : Overtaken,
+        async producer => await ClaimAsync(producer, schedules, cancellation)
+            ?? (findObstacle() is null ? await SendAsync(producer, schedules, cancellation) : Overtaken),
         cancellation);
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
@@ -70,51 +69,63 @@ internal sealed class Delivery(
     }
 
     /// <summary>Writes the tombstones.</summary>
-    /// <returns>Whether each of them directly follows its schedule among the committed records of its key.</returns>
-    private async Task<bool> ClaimAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
+    /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
+    private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
     {
         var (topic, number) = (partition.Source.Topic, partition.Source.Partition);
-        var sends = schedules.ConvertAll(
-            schedule => producer.SendAsync(topic, schedule.Key, value: null, partition: number, cancellation: CancellationToken.None).AsTask());
+        var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(
+            () => producer.SendAsync(topic, schedule.Key, value: null, partition: number, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var written = await Task.WhenAll(sends).WaitAsync(cancellation);
+        if (FindRejections(schedules, written, "The schedule topic refuses its tombstone. ") is { } rejected)
+        {
+            return rejected;
+        }
+
         var (first, last) = (written[0].Offset, written[^1].Offset);
         if (first < 0 || last - first != written.Length - 1)
         {
             // Other records lie between the tombstones, where this open transaction hides them from the reader.
-            return false;
+            return Overtaken;
         }
 
         await reader.ReadUpToAsync(first, cancellation);
-        return schedules.TrueForAll(index.Contains);
+        return schedules.TrueForAll(index.Contains) ? null : Overtaken;
     }
 
     private async Task<DeliveryResult> SendAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
     {
-        var sends = schedules.ConvertAll(schedule => TrySendAsync(producer, schedule));
+        var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(() => producer.SendAsync(
+            partition.Target, schedule.DeliveredKey, schedule.Value, schedule.DeliveredHeaders, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
-        var errors = await Task.WhenAll(sends).WaitAsync(cancellation);
-        var rejected = schedules.Zip(errors)
-            .Where(sent => sent.Second?.Code
-                is ErrorCode.InvalidRecord or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidTimestamp)
-            .Select(sent => (sent.First, sent.Second!.Message))
-            .ToList();
-        return rejected.Count > 0 ? new DeliveryResult(IsCommitted: false, rejected)
-            : Array.Find(errors, error => error is not null) is { } failure ? throw failure
-            : Committed;
+        return FindRejections(schedules, await Task.WhenAll(sends).WaitAsync(cancellation), prefix: "") ?? Committed;
     }
 
-    /// <returns>Null if the record was written.</returns>
-    private async Task<ClientException?> TrySendAsync(Producer producer, Schedule schedule)
+    /// <returns>Null if all records were written.</returns>
+    /// <exception cref="ClientException">A write has failed, and no record is at fault.</exception>
+    private static DeliveryResult? FindRejections(List<Schedule> schedules, Outcome[] outcomes, string prefix)
+    {
+        var rejected = schedules.Zip(outcomes.Select(outcome => outcome.Error))
+            .Where(sent => sent.Second?.Code
+                is ErrorCode.InvalidRecord or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidTimestamp)
+            .Select(sent => (sent.First, prefix + sent.Second!.Message))
+            .ToList();
+        return rejected.Count > 0 ? new DeliveryResult(IsCommitted: false, rejected)
+            : Array.Find(outcomes, outcome => outcome.Error is not null).Error is { } failure ? throw failure
+            : null;
+    }
+
+    private static async Task<Outcome> OutcomeOfAsync(Func<ValueTask<RecordPosition>> send)
     {
         try
         {
-            await producer.SendAsync(partition.Target, schedule.DeliveredKey, schedule.Value, schedule.DeliveredHeaders);
-            return null;
+            return new Outcome((await send()).Offset, Error: null);
         }
         catch (ClientException e)
         {
-            return e;
+            return new Outcome(Offset: -1, e);
         }
     }
+
+    private readonly record struct Outcome(long Offset, ClientException? Error);
 }

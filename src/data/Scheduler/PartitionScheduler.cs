@@ -8,7 +8,7 @@ namespace Milena.Scheduler;
 public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target);
 
 /// <param name="Pending">The schedules that are neither delivered nor cancelled.</param>
-/// <param name="Overdue">Those of them that are more than a second late, or that the target has rejected.</param>
+/// <param name="Overdue">Those of them that are more than a second late, or that were rejected.</param>
 /// <param name="Lateness">How long the earliest of them has been due; zero if none is.</param>
 /// <param name="Delivered">Counted since this scheduler started.</param>
 /// <param name="Problem">Why schedules are not delivered; null if no reason is known.</param>
@@ -44,6 +44,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private volatile ScheduleIndex? _index;
     private volatile string? _failure;
     private volatile string? _rejection;
+    private string? _reportedObstacle;
     private long _delivered;
     private int _batchRecords = MaxBatchRecords;
     private bool _isTurnOfRetries;
@@ -109,11 +110,24 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         {
             if (pause.IsCompleted && index.NextMs() <= NowMs)
             {
-                pause = Delay(_findObstacle() is null ? await DeliverAsync(index, delivery, stopping) : MaxWaitMs, stopping);
+                pause = Delay(ReportObstacle() is null ? await DeliverAsync(index, delivery, stopping) : MaxWaitMs, stopping);
             }
 
             await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(index.NextMs(), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
         }
+    }
+
+    /// <summary>Finds what holds back a due schedule, and logs it once.</summary>
+    private string? ReportObstacle()
+    {
+        var obstacle = _findObstacle();
+        if (obstacle is not null && obstacle != _reportedObstacle)
+        {
+            HeldBack(_logger, _partition.Source, obstacle);
+        }
+
+        _reportedObstacle = obstacle;
+        return obstacle;
     }
 
     /// <returns>The milliseconds to wait before the next transaction.</returns>
@@ -191,7 +205,10 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: schedules cannot be delivered: {Reason} The next attempt begins in {Pause}")]
     private static partial void Failed(ILogger logger, TopicPartition partition, string reason, TimeSpan pause, Exception? error);
 
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: due schedules stay pending: {Reason}")]
+    private static partial void HeldBack(ILogger logger, TopicPartition partition, string reason);
+
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "{Partition}: the target has rejected {Count} schedule(s), which stay pending. The first is at offset {Offset}: {Reason}")]
+        Message = "{Partition}: {Count} schedule(s) were rejected, and stay pending. The first is at offset {Offset}: {Reason}")]
     private static partial void Rejected(ILogger logger, TopicPartition partition, int count, long offset, string reason);
 }

@@ -1,20 +1,26 @@
+using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
+using Milena.Model;
 
 namespace Milena.Scheduler;
 
 /// <summary>The waiting schedules of one partition, by key and by time, in a SQLite file. It begins empty, and its file goes with it.</summary>
-/// <remarks>One task changes it, and any thread may call <see cref="Count"/>. After a <see cref="SqliteException"/> it must be replaced.</remarks>
+/// <remarks>
+/// One task changes it, and any thread may call <see cref="Count"/>. After any exception it must be replaced. SQLite has no checksums, so each
+/// row has its own.
+/// </remarks>
 internal sealed class ScheduleIndex : IDisposable
 {
     /// <summary>The file is never read again after a crash, so it needs neither journal nor sync. The cache size is in KiB.</summary>
     private const string Schema = """
         PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -4096;
         CREATE TABLE schedules (
-            log_offset INTEGER PRIMARY KEY, key BLOB NOT NULL UNIQUE, due INTEGER NOT NULL, retry INTEGER NOT NULL, value BLOB, headers BLOB);
+            log_offset INTEGER PRIMARY KEY, key BLOB NOT NULL UNIQUE, due INTEGER NOT NULL, retry INTEGER NOT NULL, checksum INTEGER,
+            value BLOB, headers BLOB);
         CREATE INDEX by_time ON schedules (retry, due);
         """;
 
-    private const string Columns = "SELECT log_offset, key, due, value, headers FROM schedules";
+    private const string Columns = "SELECT log_offset, key, due, value, headers, checksum FROM schedules";
 
     /// <summary>Bounds the keys, values and headers that one call reads into memory, beyond its last schedule.</summary>
     private const int MaxBatchBytes = 1 << 20;
@@ -52,9 +58,11 @@ internal sealed class ScheduleIndex : IDisposable
             _count -= Statement("DELETE FROM schedules WHERE key = $0", key).ExecuteNonQuery();
             if (schedule is not null)
             {
+                var headers = Pack(schedule.Headers);
+                var checksum = ChecksumOf(schedule.Offset, key, schedule.DueMs, schedule.Value, headers);
                 _count += Statement(
-                    "INSERT INTO schedules VALUES ($0, $1, $2, 0, $3, $4)",
-                    schedule.Offset, key, schedule.DueMs, schedule.Value, Pack(schedule.Headers)).ExecuteNonQuery();
+                    "INSERT INTO schedules VALUES ($0, $1, $2, 0, $3, $4, $5)",
+                    schedule.Offset, key, schedule.DueMs, checksum, schedule.Value, headers).ExecuteNonQuery();
             }
         }
     });
@@ -81,7 +89,13 @@ internal sealed class ScheduleIndex : IDisposable
         Number("SELECT min(retry) FROM schedules WHERE retry > 0") ?? long.MaxValue);
 
     /// <summary>False once the schedule was replaced or removed.</summary>
-    public bool Contains(Schedule schedule) => Number("SELECT 1 FROM schedules WHERE log_offset = $0", schedule.Offset) is not null;
+    public bool Contains(Schedule schedule)
+    {
+        // A row that its key does not find would have survived its cancel, and would survive its delivery.
+        var hasRow = Number("SELECT 1 FROM schedules WHERE log_offset = $0", schedule.Offset) is not null;
+        var hasKey = Number("SELECT log_offset FROM schedules WHERE key = $0", schedule.Key) == schedule.Offset;
+        return hasRow == hasKey ? hasRow : throw Damaged();
+    }
 
     /// <param name="overdueMs">Schedules that were due before this time are overdue, and so are the postponed ones.</param>
     /// <returns>Null after the index was disposed.</returns>
@@ -143,7 +157,13 @@ internal sealed class ScheduleIndex : IDisposable
             for (var bytes = 0L; bytes < MaxBatchBytes && rows.Read();)
             {
                 var (key, value, headers) = ((byte[])rows.GetValue(1), (byte[])rows.GetValue(3), (byte[])rows.GetValue(4));
-                schedules.Add(new Schedule(rows.GetInt64(0), key, rows.GetInt64(2), value, Unpack(headers)));
+                var (offset, dueMs) = (rows.GetInt64(0), rows.GetInt64(2));
+                if (dueMs > nowMs || rows.GetInt64(5) != ChecksumOf(offset, key, dueMs, value, headers))
+                {
+                    throw Damaged();
+                }
+
+                schedules.Add(new Schedule(offset, key, dueMs, value, Unpack(headers)));
                 bytes += key.Length + value.Length + headers.Length;
             }
 
@@ -166,6 +186,14 @@ internal sealed class ScheduleIndex : IDisposable
         }
 
         return statement;
+    }
+
+    private InvalidDataException Damaged() => new($"The index {_path} is damaged, and is built again from the topic.");
+
+    private static long ChecksumOf(long offset, byte[] key, long dueMs, byte[] value, byte[] headers)
+    {
+        ReadOnlySpan<long> numbers = [offset, dueMs, key.Length, value.Length];
+        return Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Compute(MemoryMarshal.AsBytes(numbers)), key), value), headers);
     }
 
     private static byte[] Pack(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)

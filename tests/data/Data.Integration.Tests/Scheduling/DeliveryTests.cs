@@ -145,6 +145,58 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [Fact]
+    public async Task A_refused_tombstone_blocks_no_other_schedule()
+    {
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        string[] keys = ["before", "after", new('k', 1000)];
+        foreach (var key in new[] { keys[0], keys[2], keys[1] })
+        {
+            await Client.ScheduleAsync(topic.Name, key, "value", Now);
+        }
+
+        await topic.SetAsync("max.message.bytes", "600");
+        await topic.SetAsync(Paused, "false");
+        var stuck = await topic.StatusAsync(node.Node, status => status is { Delivered: 2, Problem: not null });
+        Assert.Contains("offset 1 was rejected. The schedule topic refuses its tombstone.", stuck.Problem, StringComparison.Ordinal);
+
+        await topic.SetAsync("max.message.bytes", "10000");
+        Assert.Equal(keys, (await topic.ReceiveAsync(3)).Select(record => record.Key));
+    }
+
+    [Fact]
+    public async Task A_damaged_index_is_built_again_and_changes_no_record()
+    {
+        // Twice the size of the index's cache, so that it must read its file.
+        const int Count = 40;
+        var value = new string('v', 200_000);
+        var topic = await CreateAsync(Client, settings: $"{Paused}=true");
+        for (var number = 0; number < Count; number++)
+        {
+            await Client.ScheduleAsync(topic.Name, $"key-{number}", value, Now);
+        }
+
+        await topic.StatusAsync(node.Node, status => status.Pending == Count);
+        var id = node.Node.Metadata.Current.FindTopic(topic.Name)!.Id;
+        var path = Path.Combine(node.Node.Context.Configuration.FirstDirectory, "schedule-index", $"{id:N}-0.db");
+        using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
+        {
+            var bytes = new byte[RandomAccess.GetLength(file)];
+            Assert.Equal(bytes.Length, await RandomAccess.ReadAsync(file, bytes, 0));
+            for (var position = 0; position + 64 < bytes.Length; position += 50_000)
+            {
+                if (!bytes.AsSpan(position, 64).ContainsAnyExcept((byte)'v'))
+                {
+                    await RandomAccess.WriteAsync(file, "w"u8.ToArray(), position + 32);
+                }
+            }
+        }
+
+        await topic.SetAsync(Paused, "false");
+        var records = await topic.ReceiveAsync(Count);
+        Assert.Equal(Count, records.Where(record => record.Value == value).DistinctBy(record => record.Key).Count());
+    }
+
+    [Fact]
     public async Task Records_wait_for_a_target_that_was_deleted()
     {
         var topic = await CreateAsync(Client);
