@@ -20,6 +20,8 @@ internal sealed class ScheduleCheck : IRecordCheck
 
     private readonly int _partition;
     private readonly int _partitions;
+    private readonly int _maxBytes;
+    private readonly bool _isPaused;
     private readonly string _target;
     private readonly string? _targetProblem;
     private readonly int _targetMaxBytes;
@@ -37,6 +39,8 @@ internal sealed class ScheduleCheck : IRecordCheck
         var image = broker.Image;
         _partition = partition.Partition;
         _partitions = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
+        _maxBytes = rules.MaxMessageBytes;
+        _isPaused = ScheduleTopics.IsPaused(image, partition.Topic);
         _target = target;
         _targetProblem = ScheduleTopics.FindTargetProblem(image, target);
         _targetMaxBytes = int.Parse(broker.Configs.TopicValue(image, target, "max.message.bytes")!, CultureInfo.InvariantCulture);
@@ -83,9 +87,19 @@ internal sealed class ScheduleCheck : IRecordCheck
             return $"A schedule needs one header {Schedules.AtHeader} or {Schedules.AfterHeader}, and this record has {times}.";
         }
 
-        return Schedules.IsTooFar(dueMs, _nowMs)
-            ? $"A record can be scheduled at most {Schedules.MaxDelayDays} days ahead."
-            : FindDeliveryProblem(delivered);
+        if (Schedules.IsTooFar(dueMs, _nowMs))
+        {
+            return $"A record can be scheduled at most {Schedules.MaxDelayDays} days ahead.";
+        }
+
+        var tombstoneBytes = RecordBatchHeader.Size + RecordOverheadBytes + record.Key.Length;
+        if (tombstoneBytes > _maxBytes)
+        {
+            return $"The tombstone of this schedule takes {tombstoneBytes} bytes, more than max.message.bytes ({_maxBytes}) of the schedule topic.";
+        }
+
+        // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each delivery itself.
+        return _isPaused ? null : FindDeliveryProblem(delivered);
     }
 
     private string? FindKeyProblem(in RecordView record)
@@ -114,7 +128,8 @@ internal sealed class ScheduleCheck : IRecordCheck
         {
             return Schedules.TryParseAt(text, out dueMs)
                 ? null
-                : $"{Schedules.AtHeader} must be text: milliseconds since 1970, or a time with its offset, such as 2030-01-31T08:00:00Z.";
+                : $"{Schedules.AtHeader} must be text: milliseconds since 1970 (not seconds, so at least {Schedules.MinEpochMs}), "
+                    + $"or a time with its offset, such as {DateTimeOffset.FromUnixTimeMilliseconds(_nowMs):s}Z.";
         }
 
         var timestampMs = _baseTimestampMs + timestampDelta ?? _nowMs;

@@ -15,7 +15,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [Theory]
     [InlineData("needs one header")]
     [InlineData("this record has 2", Soon, "milena.deliver.at=2020-01-01T00:00:00Z")]
-    [InlineData("milliseconds since 1970", "milena.deliver.at=1900000000")]
+    [InlineData("not seconds", "milena.deliver.at=1900000000")]
     [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00")]
     [InlineData("milliseconds since 1970", "milena.deliver.at=2020-01-01T00:00:00.123456789")]
     [InlineData("milliseconds since 1970", "milena.deliver.at")]
@@ -39,6 +39,15 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         await RejectsAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", Soon));
         await RejectsAsync("needs a key", topic.SendAsync(null, "value", Soon));
         await RejectsAsync("cannot have a delivery time", topic.SendAsync("key", null, Soon));
+    }
+
+    [Fact]
+    public async Task A_compressed_schedule_is_rejected_if_its_tombstone_would_be()
+    {
+        var topic = await CreateAsync(node.Client, settings: "max.message.bytes=600");
+        await using var producer = node.Client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd });
+        var text = Serdes.For<string>();
+        await RejectsAsync("The tombstone of", producer.ScheduleAsync(topic.Name, new string('k', 1000), "value", text, text, Now).AsTask());
     }
 
     [Theory]
