@@ -94,7 +94,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var notes = new List<string>();
         var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
             .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
-        await CheckScheduleTargetsAsync(topics, created, cancellation).ConfigureAwait(false);
         (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         var groups = new GroupRestore(_admin, notes);
         var restored = 0;
@@ -218,27 +217,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
     }
 
-    /// <exception cref="BackupException">Brokers would reject the records of a schedule topic, because its target is missing.</exception>
-    private async Task CheckScheduleTargetsAsync(List<BackupTopic> topics, Dictionary<string, NewTopic> created, CancellationToken cancellation)
-    {
-        HashSet<string>? names = null;
-        foreach (var topic in topics.Where(
-            topic => topic.Settings.ContainsKey(Schedules.TargetSetting) && topic.Partitions.Any(partition => partition.Records > 0)))
-        {
-            var target = created.TryGetValue(topic.Name, out var planned)
-                ? planned.Configs![Schedules.TargetSetting]
-                : (await _admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false))
-                    .GetValueOrDefault(Schedules.TargetSetting)?.Value;
-            names ??= [.. (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(listed => listed.Name)];
-            if (!string.IsNullOrEmpty(target) && !created.ContainsKey(target) && !names.Contains(target))
-            {
-                throw new BackupException(
-                    $"The schedule topic '{topic.Name}' delivers to '{target}', which does not exist: restore that topic too, or create it first. "
-                        + "Nothing was changed.");
-            }
-        }
-    }
-
     /// <summary>The topic with its final settings.</summary>
     private static NewTopic ToCreate(BackupTopic topic, IReadOnlyDictionary<string, string> others, int brokers, List<string> notes)
     {
@@ -257,7 +235,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     private static NewTopic Receiving(NewTopic topic, KeyValuePair<string, string>[] limits) =>
         topic with
         {
-            Configs = topic.Configs!.Where(setting => !SetLast.Contains(setting.Key))
+            Configs = topic.Configs!.Where(setting => !IsSetLast(topic, setting.Key))
                 .Concat(limits)
                 .Concat(Pausing(topic))
                 .Append(new(TimestampType, "CreateTime"))
@@ -265,13 +243,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 .ToDictionary()
         };
 
+    /// <summary>A topic with one partition may have got its key index after records that the index refuses. Others have it from the start.</summary>
+    private static bool IsSetLast(NewTopic topic, string setting) =>
+        SetLast.Contains(setting) || (setting == KeyIndexes.Setting && topic.Partitions == 1);
+
     /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
+    /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
     private static KeyValuePair<string, string>[] Pausing(NewTopic topic) =>
         topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
     private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits)
     {
-        var changes = topic.Configs!.Where(setting => SetLast.Contains(setting.Key))
+        var changes = topic.Configs!.Where(setting => IsSetLast(topic, setting.Key))
             .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
             .ToList();
         return

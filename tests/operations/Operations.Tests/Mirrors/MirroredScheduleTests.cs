@@ -32,40 +32,52 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     public async Task A_restored_topic_delivers_what_was_pending_at_the_backup()
     {
         await FillAsync("timers");
-        var folder = Directory.CreateTempSubdirectory();
-        try
-        {
-            var store = new FolderStore(folder.FullName);
-            await new ClusterBackup(Source, store).RunAsync(topic => topic.StartsWith("timers", StringComparison.Ordinal));
-            var running = new Dictionary<string, string> { [Paused] = "false" };
-            await new ClusterRestore(Own, store).RunAsync(new RestoreOptions(_ => true, running, TopicsOnly: true));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        await CopyAsync("timers", new() { [Paused] = "false" });
 
         await Wait.UntilAsync(() => ReadSchedulesAsync("timers-later"), schedules => schedules.Partitions is [{ Pending: 1, Problem: null }]);
         await AssertContinuesAsync("timers");
     }
 
     [Fact]
-    public async Task A_schedule_topic_is_not_restored_while_its_target_is_missing()
+    public async Task Schedules_whose_target_is_missing_are_restored_and_wait_for_it()
     {
         await FillAsync("bells");
+
+        await CopyAsync("bells-later", new() { [Paused] = "false" });
+
+        await Wait.UntilAsync(() => ReadSchedulesAsync("bells-later"), schedules => schedules.Partitions is [{ Pending: 2 }]);
+        await Own.Admin.CreateTopicAsync("bells", 1);
+        Assert.Equal(["due"], await ReadKeysAsync(Own, "bells", 1));
+    }
+
+    [Fact]
+    public async Task Records_that_are_older_than_the_settings_which_refuse_them_are_restored()
+    {
+        await FillAsync("chimes");
+        await Source.SendAsync("chimes", new string('k', 5000), "value");
+        await Source.SendAsync("chimes-later", "keyless", "value", [new("milena.deliver.after", "1d"u8.ToArray()), new("milena.deliver.key", null)]);
+        await Source.Admin.AlterConfigAsync(ConfigResource.Topic("chimes"), "cleanup.policy", "compact");
+        await Source.Admin.AlterConfigAsync(ConfigResource.Topic("chimes"), "milena.key.index", "true");
+        await Wait.UntilAsync(
+            () => Source.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")), settings => settings["milena.key.index"].Value == "true");
+
+        await CopyAsync("chimes", []);
+
+        Assert.Equal(5000, (await ReadKeysAsync(Own, "chimes", 2))[1].Length);
+        await Wait.UntilAsync(() => ReadSchedulesAsync("chimes-later"), schedules => schedules.Partitions is [{ Pending: 3 }]);
+        await Wait.UntilAsync(
+            () => Own.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")), settings => settings["milena.key.index"].Value == "true");
+    }
+
+    /// <summary>Backs up the source's topics with a prefix, and restores them in the other cluster.</summary>
+    private async Task CopyAsync(string prefix, Dictionary<string, string> settings)
+    {
         var folder = Directory.CreateTempSubdirectory();
         try
         {
             var store = new FolderStore(folder.FullName);
-            await new ClusterBackup(Source, store).RunAsync(topic => topic == "bells-later");
-            var options = new RestoreOptions(_ => true, new Dictionary<string, string>(), TopicsOnly: true);
-
-            var error = await Assert.ThrowsAsync<BackupException>(() => new ClusterRestore(Own, store).RunAsync(options));
-
-            Assert.Contains("delivers to 'bells', which does not exist", error.Message, StringComparison.Ordinal);
-            Assert.DoesNotContain(await Own.Admin.ListTopicsAsync(), topic => topic.Name == "bells-later");
-            await Own.Admin.CreateTopicAsync("bells", 1);
-            Assert.Equal(1, (await new ClusterRestore(Own, store).RunAsync(options)).Topics);
+            await new ClusterBackup(Source, store).RunAsync(topic => topic.StartsWith(prefix, StringComparison.Ordinal));
+            await new ClusterRestore(Own, store).RunAsync(new RestoreOptions(_ => true, settings, TopicsOnly: true));
         }
         finally
         {
