@@ -32,6 +32,7 @@ internal static partial class MetricPage
             "kafka_brokers", "kafka_topic_", "kafka_consumergroup_", "milena_consumergroup_"),
         new("Alerts", "The labels are `id` with `danger`, or with `problem` and `remedy`.", "milena_alert"),
         new("Mirrors", "Only the quorum's leader reports these. The labels are `mirror`, and `topic` or `kind`.", "milena_mirror_"),
+        new("Delayed delivery", "The leader of a schedule partition reports these, with `topic` and `partition`.", "milena_schedules_"),
         new("Schema registry", "Every node with a registry reports these.", "kafka_schema_registry_", "milena_schema_registry_"),
         new(
             "Connect",
