@@ -12,7 +12,7 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
 /// <summary>Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task read them.</summary>
 /// <remarks>
 /// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is committed without the repair.
-/// No commit passes a purged offset that is not verified. A false alarm costs a restart and a read of the partition, and drops expired rows.
+/// Before each commit, the purged offset must be verified. A false alarm costs a restart and a read of the partition, and drops expired rows.
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
@@ -36,17 +36,11 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
 
         foreach (var (partition, purged) in await PurgedOffsets.FindAsync(setup.Client, owners.Keys, CancellationToken.None))
         {
-            var (verified, offset) = (owners[partition]._verified, positions[partition].Offset);
-            if (purged <= verified[partition])
-            {
-                verified[partition] = Math.Max(verified[partition], offset);
-            }
-            else if (offset >= purged)
-            {
-                throw new MissedTombstonesException(partition);
-            }
-
-            // Otherwise the offset is safe to commit, because a start there repairs too. A task far behind a busy cleaner keeps its progress so.
+            // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no start would repair then.
+            var verified = owners[partition]._verified;
+            verified[partition] = purged <= verified[partition]
+                ? Math.Max(verified[partition], positions[partition].Offset)
+                : throw new MissedTombstonesException(partition);
         }
     }
 
