@@ -99,7 +99,13 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each delivery itself.
-        return _isPaused ? null : FindDeliveryProblem(delivered);
+        if (!_isPaused)
+        {
+            return FindDeliveryProblem(delivered);
+        }
+
+        var (bytes, limit) = ((long)record.Value.Length + record.RawHeaders.Length, Math.Max(_maxBytes, _targetMaxBytes));
+        return bytes > limit ? $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({limit}) of both topics." : null;
     }
 
     private string? FindKeyProblem(in RecordView record)
