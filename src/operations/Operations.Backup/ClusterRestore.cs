@@ -48,6 +48,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
 
     private const string TimestampType = "message.timestamp.type";
+    private const string TombstoneRetention = "delete.retention.ms";
     private const string LargestBatch = "max.message.bytes";
 
     /// <summary>Partitions are written in parallel, because each often waits for the cluster.</summary>
@@ -238,6 +239,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             Configs = topic.Configs!.Where(setting => !IsSetLast(topic, setting.Key))
                 .Concat(limits)
                 .Concat(Pausing(topic))
+                .Concat(KeepingTombstones(topic))
                 .Append(new(TimestampType, "CreateTime"))
                 .Append(new(LargestBatch, $"{Producing.MaxRequestBytes}"))
                 .ToDictionary()
@@ -245,7 +247,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     /// <summary>A topic with one partition may have got its key index after records that the index refuses. Others have it from the start.</summary>
     private static bool IsSetLast(NewTopic topic, string setting) =>
-        SetLast.Contains(setting) || (setting == KeyIndexes.Setting && topic.Partitions == 1);
+        SetLast.Contains(setting) || (setting is KeyIndexes.Setting or TombstoneRetention && GetsIndexLast(topic));
+
+    private static bool GetsIndexLast(NewTopic topic) => topic.Partitions == 1 && topic.Configs!.ContainsKey(KeyIndexes.Setting);
+
+    /// <summary>Without its index, a topic would lose the tombstones that hold the versions of deleted keys.</summary>
+    private static KeyValuePair<string, string>[] KeepingTombstones(NewTopic topic) =>
+        GetsIndexLast(topic) ? [new(TombstoneRetention, $"{(long)TimeSpan.FromDays(30).TotalMilliseconds}")] : [];
 
     /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
     /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
@@ -260,7 +268,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return
         [
             .. changes,
-            .. limits.Concat(Pausing(topic)).Select(limit => limit.Key)
+            .. limits.Concat(Pausing(topic)).Concat(KeepingTombstones(topic)).Select(limit => limit.Key)
                 .Concat([TimestampType, LargestBatch])
                 .Where(name => !topic.Configs!.ContainsKey(name))
                 .Select(ConfigChange.Reset)
