@@ -1,9 +1,11 @@
+using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Milena.Client;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
+using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Milena.Akka.Persistence.Tests;
 
@@ -45,6 +47,24 @@ public sealed class FencingTests(MilenaFixture milena)
         var failed = Assert.IsType<Failed>(await outdated.PersistAtomicallyAsync(new Booked(3)));
 
         Assert.Equal(3, Assert.IsType<FencedException>(failed.Cause).SequenceNr);
+    }
+
+    [Fact]
+    public async Task An_event_is_not_stored_behind_a_write_that_has_failed()
+    {
+        await using var app = await Application.StartAsync(Client);
+        using var actor = Inbox.Create(app.System);
+        var journal = AkkaPersistence.Instance.Apply(app.System).JournalFor(null);
+
+        // After a restart, an actor can send its next write before it hears that the one with event 2 has failed.
+        foreach (var (number, response) in new[] { (1, typeof(WriteMessageSuccess)), (3, typeof(WriteMessageFailure)) })
+        {
+            journal.Tell(new WriteMessages([new AtomicWrite(new Persistent(new Booked(number), number, "a"))], actor.Receiver, 1));
+            await actor.ReceiveAsync(Wait.Timeout);
+            Assert.IsType(response, await actor.ReceiveAsync(Wait.Timeout));
+        }
+
+        Assert.Equal([new Booked(1)], (await app.RecoverAsync("a")).Replayed);
     }
 
     [Fact]

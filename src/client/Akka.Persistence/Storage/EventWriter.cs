@@ -31,6 +31,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             actor.StoredTo = head.SequenceNr;
             actor.SnapshotSequenceNr = snapshotSequenceNr;
+            actor.NextSequenceNr = Math.Max(head.SequenceNr, snapshotSequenceNr) + 1;
             return head.SequenceNr;
         });
 
@@ -55,6 +56,13 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private async Task<Exception?[]> WriteInTurnAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
     {
         var persistenceId = actor.PersistenceId;
+        if (writes[0].LowestSequenceNr > actor.NextSequenceNr)
+        {
+            // Only a rejection may leave a gap. The write before this one has failed, and the actor does not know it yet.
+            throw new InvalidOperationException(
+                $"Event {writes[0].LowestSequenceNr} of '{persistenceId}' is not stored, because event {actor.NextSequenceNr} has failed.");
+        }
+
         // Sequence numbers must rise, also if the actor has missed a write from before its restart.
         var predecessor = Math.Min(actor.StoredTo ?? long.MaxValue, writes[0].LowestSequenceNr - 1);
         var rejections = new Exception?[writes.Count];
@@ -80,6 +88,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
         await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
         actor.StoredTo = append.LastSequenceNr;
+        actor.NextSequenceNr = writes[^1].HighestSequenceNr + 1;
         return rejections;
     }
 

@@ -15,6 +15,9 @@ internal sealed class Incarnation(string persistenceId)
     /// <remarks>The actor's own number can be higher, because a rejected event uses one up.</remarks>
     public long? StoredTo { get; set; }
 
+    /// <summary>The number after the last one that was recovered, stored or rejected; null if the actor uses another journal.</summary>
+    public long? NextSequenceNr { get; set; }
+
     /// <summary>Of the snapshot from which the actor has recovered, or 0. Another snapshot store may have one that is ahead of the events.</summary>
     public long SnapshotSequenceNr { get; set; }
 
