@@ -192,7 +192,7 @@ public sealed class KeyClient
             {
                 throw new ClientException(
                     ErrorCode.MessageTooLarge,
-                    $"The append is larger than the client's limit for one request, {_cluster.Options.Producer.MaxRequestBytes} bytes.");
+                    $"The append is larger than {_cluster.Options.Producer.MaxRequestBytes} bytes, the limit of one request (MaxRequestBytes).");
             }
         }
 
