@@ -40,6 +40,17 @@ public sealed class FormatTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task Plain_json_comes_back_whole_or_is_rejected()
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.AddJson<Settable>().AddJson<Unsettable>());
+        var writer = await app.WriteAsync("a", Settable.Of(11));
+
+        Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Unsettable { Amounts = { 11 } }));
+
+        Assert.Equal([Settable.Of(11)], (await app.RecoverAsync("a")).Replayed);
+    }
+
+    [Fact]
     public async Task Serdes_with_headers_and_the_serializers_of_akka_give_their_events_back()
     {
         await using var app = await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
@@ -105,6 +116,20 @@ public sealed class FormatTests(MilenaFixture milena)
     private sealed record Opened(string By) : IDoorEvent;
 
     private sealed record Closed : IDoorEvent;
+
+    private sealed record Settable
+    {
+        public long Amount { get; private set; }
+
+        public long Doubled => 2 * Amount;
+
+        public static Settable Of(long amount) => new() { Amount = amount };
+    }
+
+    private sealed class Unsettable
+    {
+        public List<long> Amounts { get; } = [];
+    }
 
     private sealed record Greeted(IActorRef Guest);
 

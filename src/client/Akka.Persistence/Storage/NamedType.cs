@@ -18,7 +18,7 @@ internal abstract class NamedType
 internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
 {
     public NamedType(string name)
-        : this(name, Serdes.Json<T>())
+        : this(name, new PlainJson<T>())
     {
     }
 
