@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Runtime.Serialization;
 using System.Text;
+using System.Text.Json.Serialization;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 using Milena.Client;
@@ -42,12 +43,16 @@ public sealed class FormatTests(MilenaFixture milena)
     [Fact]
     public async Task Plain_json_comes_back_whole_or_is_rejected()
     {
-        await using var app = await Application.StartAsync(Client, configure: options => options.AddJson<Settable>().AddJson<Unsettable>());
-        var writer = await app.WriteAsync("a", Settable.Of(11));
+        await using var app = await Application.StartAsync(
+            Client, configure: options => options.AddJson<Settable>().AddJson<Unsettable>().AddJson<Paid>());
+        object[] stored = [Settable.Of(11), new Paid(new Payment(1)), new Paid(new CardPayment(1, "visa"))];
+        var writer = await app.WriteAsync("a", stored);
 
         Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Unsettable { Amounts = { 11 } }));
+        Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Paid(new UnlistedPayment(1, "lost"))));
+        Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Paid(new Payment(1), new LongNote("lost"))));
 
-        Assert.Equal([Settable.Of(11)], (await app.RecoverAsync("a")).Replayed);
+        Assert.Equal(stored, (await app.RecoverAsync("a")).Replayed);
     }
 
     [Fact]
@@ -116,6 +121,19 @@ public sealed class FormatTests(MilenaFixture milena)
     private sealed record Opened(string By) : IDoorEvent;
 
     private sealed record Closed : IDoorEvent;
+
+    [JsonDerivedType(typeof(CardPayment), "card")]
+    private record Payment(int Amount);
+
+    private sealed record CardPayment(int Amount, string Card) : Payment(Amount);
+
+    private sealed record UnlistedPayment(int Amount, string Reference) : Payment(Amount);
+
+    private record Note;
+
+    private sealed record LongNote(string Text) : Note;
+
+    private sealed record Paid(Payment Payment, Note? Note = null);
 
     private sealed record Settable
     {

@@ -14,7 +14,7 @@ internal sealed class PlainJson<T> : ISerde<T>
     private readonly JsonSerializerOptions _options = new(JsonSerializerDefaults.Web)
     {
         IncludeFields = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters),
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters).WithAddedModifier(RejectSubclasses),
     };
 
     /// <exception cref="JsonException">The value would be read as another one.</exception>
@@ -25,7 +25,8 @@ internal sealed class PlainJson<T> : ISerde<T>
         if (!written.AsSpan().SequenceEqual(again) && !JsonNode.DeepEquals(JsonNode.Parse(written), JsonNode.Parse(again)))
         {
             throw new JsonException(
-                $"A {typeof(T).Name} would not be read as it is written. Give each public member a setter, a constructor parameter or [JsonIgnore].");
+                $"A {typeof(T).Name} would not be read as it is written. "
+                    + "Give each public member a setter, a parameter of the [JsonConstructor], or [JsonIgnore].");
         }
 
         destination.Write(written);
@@ -33,6 +34,23 @@ internal sealed class PlainJson<T> : ISerde<T>
 
     public T Read(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize<T>(bytes, _options) ?? throw new JsonException("The JSON is null, and a value was expected.");
+
+    /// <summary>Only the members of the declared class would be written. A subclass that it lists is written by a contract of its own.</summary>
+    private static void RejectSubclasses(JsonTypeInfo type)
+    {
+        if (type is not { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false })
+        {
+            return;
+        }
+
+        type.OnSerializing += value =>
+        {
+            if (value.GetType() != type.Type)
+            {
+                throw new JsonException($"A {value.GetType().Name} would be read as a {type.Type.Name}. List it there with [JsonDerivedType].");
+            }
+        };
+    }
 
     private static void UsePrivateSetters(JsonTypeInfo type)
     {
