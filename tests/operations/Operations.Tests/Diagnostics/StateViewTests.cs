@@ -15,7 +15,7 @@ public sealed class StateViewTests
     {
         string[] otherSubjects =
         [
-            "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "log", "manual",
+            "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log", "manual",
             "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user", "version",
         ];
         // The bundle is made of other commands, and only the quorum's leader describes the quorum.
