@@ -11,7 +11,6 @@ public sealed class BackgroundLoopTests
         ["Model: FixedThreadPool.GrowWhileExhausted"] = "It only reads and sets the limits of the thread pool, which throws nothing.",
         ["Threading: LoopThreads.Run"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
         ["Threading: LoopWatchdog.Run"] = "Only starting a thread can fail, and it tries that again.",
-        ["Client: KeyAppendSender.SendQueuedAsync"] = "It hands each failure to the appends that wait for it, and these try again.",
         ["Storage: DiskThreads.Run"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
         ["Replication: WorkThread.Run"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
         ["Coordinators: MarkerDelivery.SendAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
