@@ -124,4 +124,6 @@ const commands = {
 
 // A consumer that has crashed settles no promise. Node.js would then end with 0, and the library's error would not be shown.
 process.on('beforeExit', () => { console.error(`The command ${command} has not finished.`); process.exit(1); });
-commands[command](...rest).then(() => process.exit(0), error => { console.error(error); process.exit(1); });
+// process.exit drops the output that still waits for a full pipe.
+const exit = () => process.stdout.write('', () => process.exit(0));
+commands[command](...rest).then(exit, error => { console.error(error); process.exit(1); });
