@@ -13,5 +13,5 @@ response
   ThrottleTimeMs int32 0+                                     # how long the client has to wait because of a quota
   Results []KeyAppendResult 0+                                # one for each append, in their order
     ErrorCode error 0+                                        # what went wrong, 0 for nothing; INVALID_UPDATE_VERSION for a conflict
-    ErrorMessage string 0+ null 0+ = null                     # a sentence about the error
+    ErrorMessage string 0+ null 0+ = null                     # a sentence about the error, null if the code says enough
     Version int64 0+ = -1                                     # the offset of the batch's last record; in a conflict, the key's version

@@ -11,7 +11,7 @@ request
 response
   ThrottleTimeMs int32 0+                                     # how long the client has to wait because of a quota
   ErrorCode error 0+                                          # what went wrong, 0 for nothing
-  ErrorMessage string 0+ null 0+ = null                       # a sentence about the error
+  ErrorMessage string 0+ null 0+ = null                       # a sentence about the error, null if the code says enough
   Version int64 0+ = -1                                       # the key's version
   NextVersion int64 0+ = -1                                   # where to continue if the limits left records out, else -1
   Records []KeyRecord 0+                                      # committed records, ascending
