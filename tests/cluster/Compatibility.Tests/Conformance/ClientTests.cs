@@ -81,10 +81,10 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
         string[] topics = [.. written.TopicsOf(writer).Where(topic => WrittenByEveryClient.CanRead(reader, topic))];
         var expected = Enumerable.Range(0, WrittenByEveryClient.Records).Select(Record).Order(StringComparer.Ordinal).ToList();
         Assert.NotEmpty(topics);
+        // Outside Assert.All, which would turn the skip of a missing client into a failure.
+        var read = written.ReadBy(reader);
         Assert.All(
-            topics,
-            topic =>
-                Assert.Equal(expected, written.ReadBy(reader)[topic].Select(fields => string.Join('\t', fields[1..])).Order(StringComparer.Ordinal)));
+            topics, topic => Assert.Equal(expected, read[topic].Select(fields => string.Join('\t', fields[1..])).Order(StringComparer.Ordinal)));
     }
 
     [SkippableTheory]
