@@ -35,6 +35,9 @@ internal sealed partial class ClusterHost(
     /// <summary>By id.</summary>
     public IReadOnlyDictionary<string, PersistentQuery> Queries => _queries;
 
+    /// <summary>For each query that was stopped: completes when this node's part reads and writes no more.</summary>
+    public ICollection<Task> Ending => _ending.Values;
+
     public string GroupOf(Plan plan) => options.GroupOf(plan);
 
     public int? PartitionsOf(string topic)

@@ -321,6 +321,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
+            var endedBefore = _host.Ending;
             var number = (await _topic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
             // Otherwise the outcome would be that of a lost statement with the same offset.
             ThrowIfStatementsAreLost();
@@ -332,6 +333,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
             }
 
+            // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
+            await Task.WhenAll(_host.Ending.Except(endedBefore)).WaitAsync(_options.ResponseTimeout, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             await deleting.WaitAsync(cancellation);
             return OutcomeOf(number) with { Warning = Messages.WarningOf(change, before) is { } warning ? rights.Conceal(warning, before) : null };
         }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Sql.Server;
 using Milena.Support;
@@ -66,6 +67,27 @@ public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<
         await sql.RunAsync($"RESUME {paused["id"]}; ALTER STREAM a ADD COLUMN colour STRING; INSERT INTO a VALUES (3, 'RED');");
         await sql.WhenRowsAsync("SELECT * FROM b;", "[1]", "[2]", "[3]");
         await sql.WhenRowsAsync("SELECT * FROM a WHERE colour = 'RED';", """[3,"RED"]""");
+    }
+
+    [Theory]
+    [InlineData("pause", "PAUSE ALL;")]
+    [InlineData("terminate", "TERMINATE ALL;")]
+    [InlineData("drop", "DROP STREAM b;")]
+    [InlineData("replace", "CREATE OR REPLACE STREAM b WITH (KAFKA_TOPIC='stopped-replace-2') AS SELECT * FROM a WHERE n > 2;")]
+    public async Task A_query_has_stopped_when_the_statement_that_stops_it_responds(string name, string statement)
+    {
+        await using var sql = await SqlInTest.StartAsync(broker, $"stopped-{name}_");
+        await sql.RunAsync($"""
+            CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='stopped-{name}-1', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM b WITH (KAFKA_TOPIC='stopped-{name}-2') AS SELECT * FROM a;
+            INSERT INTO a VALUES (1);
+            """);
+        await sql.WhenRowsAsync("SELECT * FROM b;", "[1]");
+
+        await sql.RunAsync($"{statement} INSERT INTO a VALUES (2);");
+
+        var end = Assert.Single(await sql.Client.Admin.ListOffsetsAsync($"stopped-{name}-2", OffsetSpec.Latest));
+        Assert.Equal(1, end.Value.Offset);
     }
 
     [Fact]
