@@ -64,7 +64,8 @@ public sealed class ReplicaHost : IDisposable
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
         KeyIndexes = new KeyIndexMaintenance(time, logger);
-        Keys = new KeyRequests(KeyIndexes, new LeaderLease(Metadata, Contact, time), time);
+        Lease = new LeaderLease(Metadata, Contact, time);
+        Keys = new KeyRequests(KeyIndexes, Lease, time);
         Tiers = tierStore is null
             ? null
             : new TierMaintenance(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
@@ -117,6 +118,8 @@ public sealed class ReplicaHost : IDisposable
     public KeyRequests Keys { get; }
 
     internal KeyIndexMaintenance KeyIndexes { get; }
+
+    internal LeaderLease Lease { get; }
 
     internal ReplicaMetadata Metadata { get; }
 

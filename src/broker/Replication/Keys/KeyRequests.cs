@@ -45,7 +45,6 @@ public sealed class KeyRequests
     public async ValueTask<KeyResult> AppendAsync(Replica replica, KeyAppend append, int timeoutMs)
     {
         var (epoch, began) = (replica.Leadership.Epoch, _time.GetTimestamp());
-        if (!_lease.MayAppend(replica)) return new KeyResult(ErrorCode.OffsetNotAvailable, "The former leader may still serve reads by key.");
         try
         {
             for (var mustSeeEnd = false; ; mustSeeEnd = true)
@@ -96,6 +95,7 @@ public sealed class KeyRequests
             var below = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
             var latest = await view.FindLatestAsync(below);
             var next = sink is null || latest is not { } last ? -1 : await SendAsync(view, fromVersion, last, sink);
+            if (latest is null) await WhenDeletedAsync(replica, epoch, start);
             ConfirmLeadership(replica, log, epoch);
             return new KeyResult(ErrorCode.None, null, latest?.Offset ?? start - 1, next);
         }
@@ -155,7 +155,7 @@ public sealed class KeyRequests
         }
 
         version = first?.Offset ?? version;
-        await WhenCommittedAsync(replica, epoch, version + 1);
+        await (version < start ? WhenDeletedAsync(replica, epoch, start) : WhenCommittedAsync(replica, epoch, version + 1));
         ConfirmLeadership(replica, log, epoch);
         return new KeyResult(first is null ? KeyIndexes.Conflict : ErrorCode.None, Version: version);
     }
@@ -182,20 +182,27 @@ public sealed class KeyRequests
         throw KeyView.NotIndexed(replica, failure);
     }
 
-    private async ValueTask WhenCommittedAsync(Replica replica, int epoch, long end)
+    private ValueTask WhenCommittedAsync(Replica replica, int epoch, long end) =>
+        WhenAsync(replica, epoch, () => replica.HighWatermark >= end);
+
+    /// <summary>A key without records has its version from the log start, which a successor must not move back. Tiered storage has one start.</summary>
+    private ValueTask WhenDeletedAsync(Replica replica, int epoch, long start) =>
+        WhenAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
+
+    private async ValueTask WhenAsync(Replica replica, int epoch, Func<bool> holds)
     {
-        if (replica.HighWatermark >= end) return;
+        if (holds()) return;
         using var timeout = new CancellationTokenSource(MaxWait, _time);
         try
         {
-            if (!await replica.WhenAsync(() => replica.HighWatermark >= end, epoch, timeout.Token))
+            if (!await replica.WhenAsync(holds, epoch, timeout.Token))
             {
                 throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
             }
         }
         catch (OperationCanceledException)
         {
-            throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "The key's last records wait for slow or missing replicas.");
+            throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "The key's version waits for slow or missing replicas.");
         }
     }
 

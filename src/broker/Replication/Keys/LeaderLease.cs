@@ -6,8 +6,8 @@ internal interface ILeaderLease
     /// <summary>Whether the replica may give a response that no commit confirms.</summary>
     bool MayRespond(Replica replica, int epoch);
 
-    /// <summary>Whether the lease of the replica's predecessor is over.</summary>
-    bool MayAppend(Replica replica);
+    /// <summary>Whether no replica that may lead next has records below an offset.</summary>
+    bool IsDeletedEverywhere(Replica replica, long offset);
 }
 
 /// <remarks>
@@ -20,10 +20,14 @@ internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact co
     public bool MayRespond(Replica replica, int epoch) =>
         contact.IsRecent && metadata.Current.Offset + 1 >= contact.EarlierCommittedEnd && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
+    /// <summary>Whether the lease of the replica's predecessor is over.</summary>
     public bool MayAppend(Replica replica) =>
         replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window
         || metadata.BrokerOf(former.BrokerId) is not { Fenced: false }
         || metadata.RegistrationOf(replica.Id)?.Isr.Contains(former.BrokerId) == true;
+
+    public bool IsDeletedEverywhere(Replica replica, long offset) =>
+        metadata.RegistrationOf(replica.Id) is { Isr: var isr } && replica.LowWatermark(isr.Contains) >= offset;
 }
 
 /// <summary>The last other broker that a replica has known as its leader.</summary>

@@ -128,6 +128,8 @@ internal sealed class LeaderAppends(
         if (role.IsOffline) return ErrorCode.KafkaStorageError;
         if (!role.IsLeader || host.Contact.IsLost) return ErrorCode.NotLeaderOrFollower;
         if (append.LeaderEpoch != Append.AnyEpoch && append.LeaderEpoch != role.Epoch) return ErrorCode.NotLeaderOrFollower;
+        // The former leader would still show the key's old version.
+        if (replica.Log.Settings.KeyIndex && !host.Lease.MayAppend(replica)) return ErrorCode.NotLeaderOrFollower;
         var mirrorError = mirror.CheckLocalBatch(append.Batch.Span);
         if (mirrorError != ErrorCode.None) return mirrorError;
         return append.Acks == -1 && role.Leader!.IsUnderMinIsr ? ErrorCode.NotEnoughReplicas : ErrorCode.None;

@@ -102,6 +102,8 @@ internal sealed class ReplicaRetention(
         host.Logs.FlushIfDue(replica.Log);
         if (deleted == 0) return;
         ScheduleFileDeletion();
+        // An idle follower's fetches do not name the partition, and its leader may wait for this start.
+        host.Fetchers.ReportLogStart(replica);
         role.WakeAll();
         logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", replica.TopicPartition, deleted, replica.Log.LogStartOffset);
     });

@@ -244,6 +244,6 @@ public sealed class KeyIndexTests
     {
         public bool MayRespond(Replica replica, int epoch) => true;
 
-        public bool MayAppend(Replica replica) => true;
+        public bool IsDeletedEverywhere(Replica replica, long offset) => true;
     }
 }

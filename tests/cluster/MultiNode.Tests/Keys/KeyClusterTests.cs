@@ -1,7 +1,9 @@
+using Akka.Actor;
 using Milena.Client;
 using Milena.Host;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Replication;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -89,14 +91,37 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     }
 
     [Fact]
-    public async Task A_leader_that_has_not_heard_of_its_removal_returns_no_old_version()
+    public async Task A_key_loses_its_records_only_when_the_followers_have_deleted_them_too()
+    {
+        var model = new KeyModel("expired", seed: 6);
+        await using var client = Cluster[1].CreateClient();
+        await CreateAsync(client, model, [1, 2]);
+        var partition = new TopicPartition(model.Topic, 0);
+        for (var round = 0; round < 20; round++)
+        {
+            var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "event");
+            // As retention does, and unlike DeleteRecords, it does not wait for the followers.
+            var moved = new TaskCompletionSource<(ErrorCode, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
+            Cluster[1].Replicas.Find(partition)!.Actor.Tell(new ReplicaActor.MoveLogStart(version + 1, moved), ActorRefs.NoSender);
+            Assert.Equal((ErrorCode.None, version + 1), await moved.Task.WaitAsync(Wait.Timeout));
+
+            Assert.Empty((await client.Keys.ReadLatestAsync<string, string>(model.Topic, "key")).Records);
+
+            Assert.Equal(version + 1, Cluster[2].Replicas.Find(partition)!.Log.LogStartOffset);
+        }
+    }
+
+    [Theory]
+    [InlineData("conditional")]
+    [InlineData("plain")]
+    public async Task A_leader_that_has_not_heard_of_its_removal_returns_no_old_version(string writer)
     {
         var controller = Cluster.Ask<DescribeQuorumResponse>(1, ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest
         {
             Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
         }).Topics[0].Partitions[0].LeaderId;
         var (old, next) = controller == 1 ? (2, 1) : (1, controller);
-        var model = new KeyModel("deposed", seed: 5);
+        var model = new KeyModel($"deposed-{writer}", seed: 5);
         await using var client = Cluster[next].CreateClient();
         await CreateAsync(client, model, [old, next]);
         var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "old");
@@ -104,7 +129,8 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
 
         // A client may send to any broker, and the held one would not respond. So these requests name their node.
         using var hold = new MetadataHold(Cluster[old]);
-        Cluster.CreateTopic(next, new() { Name = "held", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [next] }] });
+        Cluster.CreateTopic(
+            next, new() { Name = $"held-{writer}", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [next] }] });
         await hold.Began.InTime();
         Assert.Equal(ErrorCode.None, Cluster.Reassign(next, model.Topic, next));
         var key = "key"u8.ToArray();
@@ -116,7 +142,9 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
             Appends = [new() { TopicId = topicId, ExpectedVersion = version, Records = new Records(batch.Build()) }],
         };
         await Wait.UntilAsync(
-            () => Cluster.Ask<AppendToKeysResponse>(next, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode == ErrorCode.None,
+            () => ErrorCode.None == (writer == "plain"
+                ? Cluster.Produce(next, model.Topic, batch: batch.Build())
+                : Cluster.Ask<AppendToKeysResponse>(next, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode),
             () => "the new leader acknowledges an append");
 
         var read = Cluster.Ask<ReadKeyResponse>(old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
