@@ -4,11 +4,14 @@ using Result = Milena.Protocol.AppendToKeysResponse.KeyAppendResult;
 
 namespace Milena.Client;
 
-/// <summary>Sends conditional appends to one broker. Those that arrive while requests are in flight share the next request.</summary>
-internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
+/// <summary>Sends conditional appends to one broker. Those that arrive together share a request.</summary>
+internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThreadPoolWorkItem
 {
-    /// <summary>One request can be on its way while the broker commits the other. More would only make the requests smaller.</summary>
-    private const int MaxInFlight = 2;
+    /// <summary>More would only make the requests smaller.</summary>
+    private const int MaxInFlight = 4;
+
+    /// <summary>So many appends are sent without waiting for more, so that the broker works while the client prepares the next ones.</summary>
+    private const int EnoughAppends = 16;
 
     private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
     private const int MaxBytes = 1 << 20;
@@ -16,57 +19,91 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
     private readonly Lock _lock = new();
     private readonly Queue<Queued> _queue = new();
     private int _inFlight;
+    private bool _isScheduled;
 
     /// <summary>Throws what <see cref="ClusterLink.RequestAsync"/> throws. An append that is cancelled while it is queued is not sent.</summary>
     public Task<Result> SendAsync(AppendToKeysRequest.KeyAppend append, CancellationToken cancellation)
     {
         var queued = new Queued(append, cancellation);
-        bool startsSending;
+        bool isEnough;
         lock (_lock)
         {
             _queue.Enqueue(queued);
-            startsSending = _inFlight < MaxInFlight;
-            _inFlight += startsSending ? 1 : 0;
+            isEnough = _queue.Count >= EnoughAppends;
+            ScheduleSending();
         }
 
-        if (startsSending)
+        if (isEnough)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static sender => _ = sender.SendQueuedAsync(), this, preferLocal: false);
+            SendQueued();
         }
 
         return queued.Task.WaitAsync(cancellation);
     }
 
-    private async Task SendQueuedAsync()
+    void IThreadPoolWorkItem.Execute()
     {
-        while (Take() is { } taken)
+        lock (_lock)
         {
-            try
-            {
-                await RequestAsync(taken).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker that is gone.
-                lock (_lock)
-                {
-                    taken.AddRange(_queue);
-                    _queue.Clear();
-                }
+            _isScheduled = false;
+        }
 
-                taken.ForEach(queued => queued.TrySetException(e));
-            }
+        SendQueued();
+    }
 
-            // The pool's global queue comes after the writers that the response has woken, so their next appends join the next request.
-            await Task.Yield();
+    /// <summary>The pool's global queue comes after the writers that a response has woken, so their next appends share a request.</summary>
+    private void ScheduleSending()
+    {
+        if (!_isScheduled && _inFlight < MaxInFlight && _queue.Count > 0)
+        {
+            _isScheduled = true;
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
     }
 
-    /// <returns>Null if nothing is queued. The caller then no longer counts as in flight.</returns>
+    private void SendQueued()
+    {
+        while (Take() is { } taken)
+        {
+            _ = SendAsync(taken);
+        }
+    }
+
+    private async Task SendAsync(List<Queued> taken)
+    {
+        try
+        {
+            await RequestAsync(taken).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker that is gone.
+            lock (_lock)
+            {
+                taken.AddRange(_queue);
+                _queue.Clear();
+            }
+
+            taken.ForEach(queued => queued.TrySetException(e));
+        }
+
+        lock (_lock)
+        {
+            _inFlight--;
+            ScheduleSending();
+        }
+    }
+
+    /// <returns>Null if nothing can be sent now. Otherwise the appends count as a request in flight.</returns>
     private List<Queued>? Take()
     {
         lock (_lock)
         {
+            if (_inFlight == MaxInFlight || _queue.Count == 0)
+            {
+                return null;
+            }
+
             List<Queued> taken = new(Math.Min(_queue.Count, MaxAppends));
             for (var bytes = 0L; taken.Count < MaxAppends && _queue.TryPeek(out var next); _queue.Dequeue())
             {
@@ -84,7 +121,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker)
                 taken.Add(next);
             }
 
-            _inFlight -= taken.Count == 0 ? 1 : 0;
+            _inFlight += taken.Count == 0 ? 0 : 1;
             return taken.Count == 0 ? null : taken;
         }
     }
