@@ -182,6 +182,7 @@ public sealed class Campaign
             {
                 Load = load.Settings,
                 Targets = targets,
+                OtherTopics = [.. keys is null ? [] : new[] { KeyLoad.Topic }, .. _options.Schedules == 0 ? [] : new[] { ScheduleLoad.Topic }],
             };
             if (DamageFaults.All.Contains(kind))
             {

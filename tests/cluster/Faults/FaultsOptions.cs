@@ -81,6 +81,7 @@ public sealed record FaultsOptions
         usage: faults [options]
 
           --seconds S        how long faults are inflicted; the last one is ended in peace (default: 60)
+          --faults N         continue beyond --seconds until this many are inflicted (default: 0)
           --seed N           chooses kinds, victims and times (default: 1)
           --nodes N          how many nodes, from 3 to 9 (default: 3)
           --kinds NAME,...   only these kinds of faults, of those below (default: all that this machine permits, but
@@ -150,6 +151,7 @@ public sealed record FaultsOptions
     private FaultsOptions With(string name, string value) => name switch
     {
         "--seconds" => this with { Seconds = Integer(name, value, 1, MaxSeconds) },
+        "--faults" => this with { MinFaults = Integer(name, value, 0, int.MaxValue) },
         "--seed" => this with { Seed = Integer(name, value, 0, int.MaxValue) },
         "--nodes" => this with { Nodes = Integer(name, value, RealCluster.Replicas, MaxNodes) },
         "--kinds" => this with { Kinds = [.. value.Split(',').SelectMany(KindsOf)] },

@@ -69,8 +69,14 @@ internal static class Reassignments
         partition => partition.Index,
         _ => (IReadOnlyList<int>)[.. scene.Cluster.Ids.OrderBy(_ => scene.Random.Next()).Take(RealCluster.Replicas)]);
 
-    private static void Reassign(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) =>
-        scene.Cluster.Reassign(scene.Topic, targets.ToDictionary(target => target.Key, target => (IReadOnlyList<int>?)target.Value));
+    private static void Reassign(Scene scene, Dictionary<int, IReadOnlyList<int>> targets)
+    {
+        foreach (var topic in scene.OtherTopics.Append(scene.Topic))
+        {
+            var partitions = Enumerable.Range(0, scene.Cluster.Describe(topic).Count);
+            scene.Cluster.Reassign(topic, partitions.ToDictionary(index => index, index => (IReadOnlyList<int>?)targets[index % targets.Count]));
+        }
+    }
 
     private static void WaitUntilThere(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) => Wait.Until(
         () => scene.Replicas().Index().All(partition => partition.Item.SequenceEqual(targets[partition.Index])),

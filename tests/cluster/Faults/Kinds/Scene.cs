@@ -45,6 +45,9 @@ public sealed class Scene(
     /// <summary>The same for all faults of a campaign, so that every kind of file has its turn.</summary>
     public required DamageTargets Targets { get; init; }
 
+    /// <summary>The topics of other workloads, which are reassigned together with <see cref="Topic"/>.</summary>
+    public IReadOnlyList<string> OtherTopics { get; init; } = [];
+
     public bool LeadersAcknowledgeAlone => acks == 1;
 
     public long Acknowledged => acknowledged();

@@ -10,8 +10,9 @@ namespace Milena.Faults.Scheduling;
 /// <summary>Writers that schedule, replace and cancel records, and a reader of their target: no record may be early, lost or doubled.</summary>
 public sealed class ScheduleLoad : IDisposable
 {
+    public const string Topic = "reminders-later";
+
     private const string Target = "reminders";
-    private const string Topic = "reminders-later";
     private const int MaxDelayMs = 3000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
