@@ -13,6 +13,9 @@ public sealed class ReadKeyHandler(BrokerContext broker)
 {
     private const int MaxBytes = 4 << 20;
 
+    /// <summary>Small records are copied into arrays of up to this size, which saves an allocation for each.</summary>
+    private const int MaxSharedBytes = 16 << 10;
+
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadKeyRequest request)
     {
         var leader = KeyTopics.FindLeader(broker, context, Operation.Read, request.TopicId, request.PartitionIndex, out var failure);
@@ -29,7 +32,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return new ReadKeyResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem };
         }
 
-        var (response, bytes) = (new ReadKeyResponse(), 0L);
+        var (response, bytes, free) = (new ReadKeyResponse(), 0L, Memory<byte>.Empty);
         var result = await broker.Replicas.Keys.ReadAsync(
             leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : Add);
         broker.Replicas.Traffic.Fetched(leader.TopicPartition.Topic, result.Error == ErrorCode.None, bytes);
@@ -43,7 +46,16 @@ public sealed class ReadKeyHandler(BrokerContext broker)
 
         bool Add(in RecordBatchHeader header, in RecordView record)
         {
-            byte[] copy = [.. record.Value, .. record.RawHeaders];
+            var length = record.Value.Length + record.RawHeaders.Length;
+            if (free.Length < length)
+            {
+                free = GC.AllocateUninitializedArray<byte>(Math.Max(length, (int)Math.Min(bytes, MaxSharedBytes)));
+            }
+
+            var copy = free[..length];
+            free = free[length..];
+            record.Value.CopyTo(copy.Span);
+            record.RawHeaders.CopyTo(copy.Span[record.Value.Length..]);
             response.Records.Add(new()
             {
                 Offset = header.BaseOffset + record.OffsetDelta,
@@ -52,9 +64,9 @@ public sealed class ReadKeyHandler(BrokerContext broker)
                     : header.BaseTimestamp + record.TimestampDelta,
                 LeaderEpoch = header.LeaderEpoch,
                 HasValue = record.HasValue,
-                Value = copy.AsMemory(0, record.Value.Length),
+                Value = copy[..record.Value.Length],
                 HeaderCount = record.HeaderCount,
-                Headers = copy.AsMemory(record.Value.Length),
+                Headers = copy[record.Value.Length..],
             });
             bytes += copy.Length;
             return response.Records.Count < request.MaxRecords && bytes < Math.Min(request.MaxBytes, MaxBytes);

@@ -123,7 +123,8 @@ public sealed class KeyRequests
         var (below, count, began) = (last.Offset + 1, 0, _time.GetTimestamp());
         foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
         {
-            var wantsMore = !await view.TryMoveToAsync(entry) || sink(view.Header, view.Record);
+            await view.MoveToAsync(entry);
+            var wantsMore = !view.TryRead(entry, out var record) || sink(view.Header, record);
             // Each record in tiered storage may take a download of its own.
             var isEnough = view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead || _time.GetElapsedTime(began) > MaxWait;
             if (entry.Offset < last.Offset && (!wantsMore || isEnough)) return entry.Offset + 1;

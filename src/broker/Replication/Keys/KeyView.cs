@@ -31,11 +31,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     /// <summary>The bytes of all batches that were read.</summary>
     public long BytesRead { get; private set; }
 
-    /// <summary>The header of the batch that <see cref="TryMoveToAsync"/> has found.</summary>
+    /// <summary>The header of the batch that <see cref="MoveToAsync"/> has read.</summary>
     public RecordBatchHeader Header => _header!.Value;
-
-    /// <summary>The record that <see cref="TryMoveToAsync"/> has found.</summary>
-    public RecordView Record => new RecordReader(Records[_current.Position..]).TryRead(out var record) ? record : default;
 
     private ReadOnlySpan<byte> Records => _unpacked is null ? _batch!.Span[RecordBatchHeader.Size..] : _unpacked.Span;
 
@@ -77,8 +74,10 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     public async ValueTask<KeyEntry?> FindLatestAsync(long below)
     {
         var last = FindLast(hash, below);
-        while (last is { MayBeAborted: true } entry && !await TryMoveToAsync(entry))
+        while (last is { MayBeAborted: true } entry)
         {
+            await MoveToAsync(entry);
+            if (TryRead(entry, out _)) break;
             last = FindLast(hash, _isAborted ? Header.BaseOffset : entry.Offset);
         }
         return last;
@@ -91,17 +90,27 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         // The index forgets the ids of compacted offsets. The key has one record there, which has its own in a header.
         var cleaned = Math.Min(below, log.Keys.CleanedOffset);
         if (cleaned <= start || await FindLatestAsync(cleaned) is not { } kept) return null;
-        return await TryMoveToAsync(kept) && hash.WithAppendId(KeyBatches.AppendIdOf(Record)) == id ? kept : null;
+        await MoveToAsync(kept);
+        return TryRead(kept, out var record) && hash.WithAppendId(KeyBatches.AppendIdOf(record)) == id ? kept : null;
     }
 
-    /// <summary>Reads an entry's record. False if it is aborted, or no longer in the log.</summary>
-    public async ValueTask<bool> TryMoveToAsync(KeyEntry entry)
+    /// <summary>Reads an entry's batch, unless it is the current one.</summary>
+    public ValueTask MoveToAsync(KeyEntry entry) =>
+        _header is { } header && entry.Offset >= _current.Offset && entry.Offset <= header.LastOffset ? default : LoadAsync(entry);
+
+    /// <summary>Finds an entry's record, after <see cref="MoveToAsync"/>. False if it is aborted, or no longer in the log.</summary>
+    public bool TryRead(KeyEntry entry, out RecordView record)
     {
-        if (_header is not { } header || entry.Offset < _current.Offset || entry.Offset > header.LastOffset)
+        record = default;
+        if (_header is not { BaseOffset: var baseOffset } || _isAborted) return false;
+        var from = _current.Position;
+        var reader = new RecordReader(Records[from..]);
+        for (var at = from; reader.TryRead(out record); at = from + reader.Position)
         {
-            await LoadAsync(entry);
+            _current = (at, baseOffset + record.OffsetDelta);
+            if (_current.Offset >= entry.Offset) return _current.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
         }
-        return _header is not null && !_isAborted && TrySeek(entry.Offset);
+        return reader.Failed ? throw new InvalidDataException($"The batch at offset {baseOffset} holds a malformed record.") : false;
     }
 
     public void Dispose()
@@ -112,18 +121,6 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
 
     private static bool Covers(in AbortedTransaction aborted, in RecordBatchHeader header) =>
         aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset && header.LastOffset <= aborted.LastOffset;
-
-    private bool TrySeek(long offset)
-    {
-        var from = _current.Position;
-        var reader = new RecordReader(Records[from..]);
-        for (var at = from; reader.TryRead(out var record); at = from + reader.Position)
-        {
-            _current = (at, Header.BaseOffset + record.OffsetDelta);
-            if (_current.Offset >= offset) return _current.Offset == offset && record.HasKey && KeyHash.Of(record.Key) == hash;
-        }
-        return reader.Failed ? throw new InvalidDataException($"The batch at offset {Header.BaseOffset} holds a malformed record.") : false;
-    }
 
     private async ValueTask LoadAsync(KeyEntry entry)
     {
