@@ -278,6 +278,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             : $"{statement.GetType().Name} is not supported yet.");
         // Check the size before a topic is created for the statement.
         RecordSize.Check("statement", Encoding.UTF8.GetByteCount(statement.Text));
+        var stopping = Task.CompletedTask;
         await _submitting.WaitAsync(cancellation);
         try
         {
@@ -333,9 +334,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
             }
 
-            // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
-            await Task.WhenAll(_host.Ending.Except(endedBefore)).WaitAsync(_options.ResponseTimeout, cancellation)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            stopping = Task.WhenAll(_host.Ending.Except(endedBefore));
             await deleting.WaitAsync(cancellation);
             return OutcomeOf(number) with { Warning = Messages.WarningOf(change, before) is { } warning ? rights.Conceal(warning, before) : null };
         }
@@ -347,6 +346,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         finally
         {
             _submitting.Release();
+            // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
+            await stopping.WaitAsync(_options.ResponseTimeout, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 
