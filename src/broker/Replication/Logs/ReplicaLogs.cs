@@ -124,6 +124,8 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
                 truncation(log);
                 log.Flush();
                 directories.Of(log).LowerCheckpoints(log);
+                // A repair may have raised the start, and followers report only a durable one.
+                directories.Of(log).PersistLogStart(log);
             },
             TaskCreationOptions.RunContinuationsAsynchronously);
         return _truncating.Enqueue(task.RunSynchronously)

@@ -147,6 +147,7 @@ internal sealed class RepairScheduler(
             if (change.Log != replica.Log || role.IsOffline) return;
             if (change.TakeoverEpoch is { } epoch && epoch != PendingTakeover?.Registration.LeaderEpoch) return;
             await retention.TruncateAsync(change.Change);
+            host.Fetchers.ReportLogStart(replica);
             role.WakeAll();
             change.Reply.SetResult(true);
         }
