@@ -7,6 +7,9 @@ public sealed class ReplicaContent
 {
     /// <summary>The last offset of each entry: of each key where the log is compacted, otherwise of each batch.</summary>
     private readonly Dictionary<string, long> _entries = [];
+
+    /// <summary>These may replace a key's record. No replica must have them, because each drops aborted ones at its own time.</summary>
+    private readonly Dictionary<string, long> _transactional = [];
     private readonly bool _isCompacted;
 
     private ReplicaContent(bool isCompacted) => _isCompacted = isCompacted;
@@ -28,7 +31,9 @@ public sealed class ReplicaContent
 
     /// <summary>The first offset of another replica whose record this one lacks; null if none. A later record of a key replaces it.</summary>
     public long? FirstLacking(ReplicaContent other) =>
-        other._entries.Where(entry => _entries.GetValueOrDefault(entry.Key, -1) < entry.Value).Min(entry => (long?)entry.Value);
+        other._entries
+            .Where(entry => Math.Max(_entries.GetValueOrDefault(entry.Key, -1), _transactional.GetValueOrDefault(entry.Key, -1)) < entry.Value)
+            .Min(entry => (long?)entry.Value);
 
     private void AddSegment(string path)
     {
@@ -54,13 +59,13 @@ public sealed class ReplicaContent
         {
             _entries[$"{header.BaseOffset} {header.LeaderEpoch} {header.Crc}"] = header.BaseOffset;
         }
-        else if (!header.IsTransactional && header.Codec == CompressionCodec.None)
+        else if (!header.IsControl && header.Codec == CompressionCodec.None)
         {
-            // The records of transactions are left out, because each replica drops aborted ones at its own time.
+            var entries = header.IsTransactional ? _transactional : _entries;
             var reader = new RecordReader(records);
             while (reader.TryRead(out var record))
             {
-                _entries[Convert.ToHexString(record.Key)] = header.BaseOffset + record.OffsetDelta;
+                entries[Convert.ToHexString(record.Key)] = header.BaseOffset + record.OffsetDelta;
             }
         }
     }
