@@ -21,23 +21,31 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _reportedAt = Never;
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
-    private long _committedEnd;
-    private long _earlierCommittedEnd;
+    private volatile Committed? _committed;
+
+    /// <summary>The report before the last, which counts while the broker applies newer metadata.</summary>
+    private volatile Committed? _earlierCommitted;
 
     public ControllerContact(TimeProvider time)
         : this(time, FailureTimeouts.Default)
     {
     }
 
-    /// <summary>How long a broker whose contact <see cref="IsRecent"/> may have been replaced without knowing it.</summary>
+    /// <summary>How long a broker that <see cref="IsCurrent"/> may have been replaced without knowing it.</summary>
     internal TimeSpan Window => _window;
 
-    /// <summary>The quorum's high watermark at the report before the last. A broker whose image lags behind it is slow to apply metadata.</summary>
-    internal long EarlierCommittedEnd => Volatile.Read(ref _earlierCommittedEnd);
+    /// <summary>Reports that nothing from an offset on was committed at a timestamp. Call it as often as <see cref="Observe"/>.</summary>
+    public void ObserveCommitted(long endOffset, long timestamp) =>
+        (_earlierCommitted, _committed) = (_committed, new Committed(endOffset, timestamp));
 
-    /// <summary>Reports the quorum's high watermark, as often as <see cref="Observe"/>.</summary>
-    public void ObserveCommitted(long highWatermark) =>
-        Volatile.Write(ref _earlierCommittedEnd, Interlocked.Exchange(ref _committedEnd, highWatermark));
+    /// <summary>Whether the metadata below an offset holds all that was committed a <see cref="Window"/> ago.</summary>
+    /// <remarks>It needs <see cref="IsRecent"/> too, because a quorum leader that has stalled reports its own old state as current.</remarks>
+    internal bool IsCurrent(long appliedEnd)
+    {
+        return Volatile.Read(ref _reportedAt) == Never || ((Covers(_committed) || Covers(_earlierCommitted)) && IsRecent);
+
+        bool Covers(Committed? report) => report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
+    }
 
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
     /// <param name="hasLeaderContact">
@@ -90,4 +98,6 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
 
     public bool IsLost =>
         Volatile.Read(ref _missingSince) is var since and not InTouch && time.GetElapsedTime(since) > timeouts.ControllerContact;
+
+    private sealed record Committed(long EndOffset, long Timestamp);
 }

@@ -147,8 +147,13 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private void OnTick()
     {
+        var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
-        _node.Contact.ObserveCommitted(status.HighWatermark);
+        if (status.AtMs - status.CaughtUpMs is { } ageMs)
+        {
+            _node.Contact.ObserveCommitted(status.HighWatermark, now - (ageMs * (_node.Time.TimestampFrequency / 1000)));
+        }
+
         _node.Contact.Observe(status.HasLeaderContact);
         var (state, leader) = StateOf(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));

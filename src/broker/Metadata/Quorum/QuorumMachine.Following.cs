@@ -12,6 +12,14 @@ public sealed partial class QuorumMachine
     private RequestSlot _update = new();
     private bool _hasFetchedFromLeader;
     private long _lastContactMs;
+    private long _fetchSentMs;
+    private long? _caughtUpMs;
+
+    /// <summary>A time at which nothing beyond this replica's <see cref="HighWatermark"/> was committed; null if it knows of none.</summary>
+    public long? CaughtUpMs(long nowMs) => Role == QuorumRole.Leader && HasCommittedInEpoch ? nowMs : _caughtUpMs;
+
+    /// <summary>Before that, a new leader's high watermark may lag behind its predecessor's.</summary>
+    private bool HasCommittedInEpoch => _log.StartEpoch == Epoch || HighWatermark > _log.EndOf(Epoch - 1).EndOffset;
 
     private void EnterFollower(QuorumPeer leader)
     {
@@ -101,6 +109,7 @@ public sealed partial class QuorumMachine
         }
         else if (IsElectionStateDurable && FetchDueMs <= _now)
         {
+            _fetchSentMs = _now;
             Send(_fetch, _leader!.Value, QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
         }
 
@@ -167,6 +176,10 @@ public sealed partial class QuorumMachine
         if (response.DivergingEpoch.Epoch < 0)
         {
             MoveHighWatermark(Math.Min(response.HighWatermark, _log.EndOffset));
+            if (HighWatermark >= response.HighWatermark && HasCommittedInEpoch)
+            {
+                _caughtUpMs = _fetchSentMs;
+            }
         }
     }
 

@@ -11,19 +11,17 @@ internal interface ILeaderLease
 }
 
 /// <remarks>
-/// A leader that has recent contact with the quorum, and applies what it commits, learns of its successor within
-/// <see cref="ControllerContact.Window"/>. The successor need not wait that long if the former leader is fenced, or is in the ISR: nothing is
-/// committed until it follows.
+/// A leader responds only while it has applied all metadata that is older than <see cref="ControllerContact.Window"/>, and its successor waits that
+/// long. It need not if the former leader is in the ISR: nothing is committed until that follows.
 /// </remarks>
 internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
 {
     public bool MayRespond(Replica replica, int epoch) =>
-        contact.IsRecent && metadata.Current.Offset + 1 >= contact.EarlierCommittedEnd && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
+        contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1) && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
     /// <summary>Whether the lease of the replica's predecessor is over.</summary>
     public bool MayAppend(Replica replica) =>
         replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window
-        || metadata.BrokerOf(former.BrokerId) is not { Fenced: false }
         || metadata.RegistrationOf(replica.Id)?.Isr.Contains(former.BrokerId) == true;
 
     public bool IsDeletedEverywhere(Replica replica, long offset) =>

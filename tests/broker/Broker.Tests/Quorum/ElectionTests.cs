@@ -88,6 +88,33 @@ public sealed class ElectionTests
     }
 
     [Fact]
+    public void A_follower_was_caught_up_when_it_sent_the_fetch_that_brought_all_commits_of_the_epoch()
+    {
+        var replica = new MachineFixture().Follow(leader: 2, epoch: 1);
+        var end = replica.Machine.Log.EndOffset;
+        Assert.Null(Respond(Fetched(2, 1, highWatermark: end)));
+        Assert.Null(Respond(Fetched(2, 1, highWatermark: end + 2, Batch(end, epoch: 1))));
+        var sentMs = replica.NowMs;
+        Assert.Equal(sentMs, Respond(Fetched(2, 1, highWatermark: end + 2, Batch(end + 1, epoch: 1))));
+
+        long? Respond(FetchResponse response)
+        {
+            var fetch = replica.TakeSends<FetchRequest>()[^1];
+            replica.Pass(100);
+            replica.Respond(fetch, response);
+            replica.SyncLog();
+            return replica.Machine.CaughtUpMs(replica.NowMs);
+        }
+    }
+
+    [Fact]
+    public void A_leader_is_caught_up_from_its_first_commit_on()
+    {
+        Assert.Null(new MachineFixture().Lead().Machine.CaughtUpMs(nowMs: 7));
+        Assert.Equal(7, new MachineFixture().LeadAndCommit().Machine.CaughtUpMs(nowMs: 7));
+    }
+
+    [Fact]
     public void Who_is_notified_of_a_leader_by_others_does_not_hear_from_him()
     {
         var replica = new MachineFixture().Follow();

@@ -32,6 +32,23 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
+    public void Metadata_is_current_for_a_second_after_it_was_complete_however_good_the_contact_is()
+    {
+        Tell(true, times: 12);
+        Assert.False(_contact.IsCurrent(appliedEnd: 5));
+        _contact.ObserveCommitted(endOffset: 5, _clock.GetTimestamp());
+        Tell(true, times: 5);
+        _contact.ObserveCommitted(endOffset: 6, _clock.GetTimestamp());
+        Assert.Equal([false, true, true], CurrentFrom4To6());
+        Tell(true, times: 6);
+        Assert.Equal([false, false, true], CurrentFrom4To6());
+        Tell(true, times: 5);
+        Assert.Equal([false, false, false], CurrentFrom4To6());
+
+        List<bool> CurrentFrom4To6() => [_contact.IsCurrent(4), _contact.IsCurrent(5), _contact.IsCurrent(6)];
+    }
+
+    [Fact]
     public void Contact_is_recent_from_the_first_word_on_and_not_for_a_second_after_a_word_was_missing()
     {
         Tell(true, times: 2);

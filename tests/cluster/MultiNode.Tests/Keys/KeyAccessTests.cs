@@ -57,15 +57,18 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
             var (key, value) = ("key"u8.ToArray(), new byte[1000]);
             using var batch = new RecordBatchBuilder();
             batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, value);
-            var appended = Cluster.Ask<AppendToKeysResponse>(1, ApiKey.AppendToKeys, 0, new AppendToKeysRequest
+            var append = new AppendToKeysRequest
             {
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-                Appends = [new() { TopicId = topic.Id, ExpectedVersion = KeyVersion.None, Records = new Records(batch.Build()) }],
-            });
-            var read = Cluster.Ask<ReadKeyResponse>(
-                1, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topic.Id, Key = key, MaxRecords = 1, MaxBytes = 1 << 20 });
+                Appends = [new() { TopicId = topic.Id, ExpectedVersion = KeyVersion.Any, Records = new Records(batch.Build()) }],
+            };
+            var appended = await Wait.UntilAsync(
+                () => Task.FromResult(Cluster.Ask<AppendToKeysResponse>(1, ApiKey.AppendToKeys, 0, append)),
+                response => response.Results.Single().ErrorCode == ErrorCode.None);
+            var request = new ReadKeyRequest { TopicId = topic.Id, Key = key, MaxRecords = 1, MaxBytes = 1 << 20 };
+            var read = await Wait.UntilAsync(
+                () => Task.FromResult(Cluster.Ask<ReadKeyResponse>(1, ApiKey.ReadKey, 0, request)), response => response.ErrorCode == ErrorCode.None);
 
-            Assert.Equal((ErrorCode.None, 0), (appended.Results.Single().ErrorCode, appended.Results.Single().Version));
             Assert.Equal(value.Length, Assert.Single(read.Records).Value.Length);
             Assert.Equal((isAppendThrottled, isReadThrottled), (appended.ThrottleTimeMs > 0, read.ThrottleTimeMs > 0));
         }

@@ -31,6 +31,9 @@ public sealed record QuorumStatus(
     /// </summary>
     public IReadOnlyList<ReplicaKey> Replaced { get; init; } = [];
 
+    /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
+    public long? CaughtUpMs { get; init; }
+
     /// <summary>The voters among a leader's replicas that have not fetched since an observer of the same node id did.</summary>
     public static IReadOnlyList<ReplicaKey> ReplacedAmong(IReadOnlyList<ReplicaStatus> replicas) =>
     [

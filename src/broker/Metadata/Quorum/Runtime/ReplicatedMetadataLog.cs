@@ -110,6 +110,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     now,
                     replicas)
                 {
+                    CaughtUpMs = machine.CaughtUpMs(now),
                     Replaced = machine.Role == QuorumRole.Leader
                         ? QuorumStatus.ReplacedAmong(replicas)
                         : [.. _reportedReplaced.Where(machine.Log.Voters.Contains)],
