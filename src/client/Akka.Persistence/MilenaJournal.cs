@@ -50,6 +50,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         {
             ReplayMessages replay => BeginReplay(replay),
             WriteMessages write => new Caller(write.PersistentActor, DeletedTo: null),
+            DeleteMessagesTo delete => new Caller(delete.PersistentActor, DeletedTo: null),
             _ => null,
         };
         try
@@ -82,7 +83,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.DeleteAsync(persistenceId, toSequenceNr, cancellationToken);
+        _store.Writer.DeleteAsync(_store.Incarnations.Of(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
 
     private Caller BeginReplay(ReplayMessages replay)
     {

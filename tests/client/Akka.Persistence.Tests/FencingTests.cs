@@ -97,6 +97,19 @@ public sealed class FencingTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task A_deletion_after_a_rejected_event_cannot_hide_the_event_of_another_incarnation()
+    {
+        await using var app = await Application.StartAsync(Client);
+        var outdated = await app.WriteAsync("a", new Booked(1));
+        Assert.IsType<Rejected>(await outdated.PersistAtomicallyAsync(new Unwritable()));
+        await app.WriteAsync("a", new Booked(2));
+
+        await outdated.DeleteEventsAsync(long.MaxValue);
+
+        Assert.Equal(JournalTests.Events(2, 2), (await app.RecoverAsync("a")).Replayed);
+    }
+
+    [Fact]
     public async Task A_recovery_replays_the_events_that_were_deleted_after_its_snapshot_was_chosen()
     {
         var chosen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -228,7 +241,7 @@ public sealed class FencingTests(MilenaFixture milena)
             {
                 var to = random.NextInt64(writer.SequenceNr + 1);
                 await writer.Actor.DeleteEventsAsync(to);
-                _deleted = Math.Max(_deleted, Math.Min(to, Highest));
+                _deleted = Math.Max(_deleted, Math.Min(to, Events.Take(writer.SeenEvents).LastOrDefault().SequenceNr));
             }
             else
             {

@@ -35,11 +35,12 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             return head.SequenceNr;
         });
 
-    public Task DeleteAsync(string persistenceId, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(persistenceId, async () =>
+    public Task DeleteAsync(Incarnation actor, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(actor.PersistenceId, async () =>
     {
-        // A mark beyond the last event would hide events that are written later.
-        var head = await ReadHeadAsync(persistenceId, cancellation).ConfigureAwait(false);
-        await deletions.AdvanceAsync(persistenceId, Math.Min(toSequenceNr, head.SequenceNr), cancellation).ConfigureAwait(false);
+        // A mark beyond the actor's last event would hide events that are written later, or that another incarnation has written.
+        var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+        var last = Math.Min(head.SequenceNr, actor.StoredTo ?? long.MaxValue);
+        await deletions.AdvanceAsync(actor.PersistenceId, Math.Min(toSequenceNr, last), cancellation).ConfigureAwait(false);
     });
 
     /// <param name="writes">Of one incarnation, in the order of their sequence numbers.</param>
