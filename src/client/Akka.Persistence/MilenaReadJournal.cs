@@ -84,8 +84,9 @@ public sealed class MilenaReadJournal :
         var events = _store.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
         await foreach (var stored in events.ConfigureAwait(false))
         {
-            var offset = new Sequence(stored.SequenceNr);
-            foreach (var envelope in await EnvelopesAsync(stored, offset, offset, cancellation).ConfigureAwait(false))
+            var before = new Sequence(stored.SequenceNr - 1);
+            var after = new Sequence(stored.SequenceNr);
+            foreach (var envelope in await EnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
             {
                 yield return envelope;
             }

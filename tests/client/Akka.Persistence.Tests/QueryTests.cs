@@ -115,6 +115,8 @@ public sealed class QueryTests(MilenaFixture milena)
         Assert.Equal(["v2", 1], parts.Select(part => part.Event));
         Assert.Equal(2, (await app.ToListAsync(app.Queries.CurrentAllEvents(parts[0].Offset))).Count);
         Assert.Empty(await app.ToListAsync(app.Queries.CurrentAllEvents(parts[1].Offset)));
+        var byId = await app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue));
+        Assert.Equal([Offset.Sequence(0), Offset.Sequence(1)], byId.Select(part => part.Offset));
     }
 
     private static object Tag(int amount) => new Tagged(new Booked(amount), new[] { amount % 2 == 0 ? "even" : "odd", "all" });
