@@ -18,7 +18,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.RecoverAsync(_store.Incarnations.Of(_caller.Value?.Actor, persistenceId), fromSequenceNr, cancellationToken);
+        _store.Writer.RecoverAsync(
+            _store.Incarnations.Of(_caller.Value?.Actor, persistenceId), fromSequenceNr, _caller.Value?.DeletedTo, cancellationToken);
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(

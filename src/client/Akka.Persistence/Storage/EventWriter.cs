@@ -23,16 +23,22 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private int _addedHeads;
 
     /// <param name="snapshotSequenceNr">Of the snapshot from which the actor recovers, or 0.</param>
-    /// <returns>The highest stored sequence number.</returns>
-    public Task<long> RecoverAsync(Incarnation actor, long snapshotSequenceNr, CancellationToken cancellation) => _queue.RunAsync(
+    /// <param name="deletedTo">The deletion mark, if it has been read.</param>
+    /// <returns>The highest sequence number that is stored or deleted.</returns>
+    public Task<long> RecoverAsync(Incarnation actor, long snapshotSequenceNr, long? deletedTo, CancellationToken cancellation) => _queue.RunAsync(
         actor.PersistenceId,
         async () =>
         {
+            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            // The mark outlives events that are removed from the topic, and would hide new events with their numbers.
+            // It is read first, so that it does not cover an event that the actor has not seen.
+            var deleted = deletedTo ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+            var highest = Math.Max(head.SequenceNr, deleted);
             actor.StoredTo = head.SequenceNr;
-            actor.SnapshotSequenceNr = snapshotSequenceNr;
-            actor.NextSequenceNr = Math.Max(head.SequenceNr, snapshotSequenceNr) + 1;
-            return head.SequenceNr;
+            actor.RecoveredTo = Math.Max(highest, snapshotSequenceNr);
+            actor.NextSequenceNr = actor.RecoveredTo + 1;
+            return highest;
         });
 
     public Task DeleteAsync(Incarnation actor, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(actor.PersistenceId, async () =>

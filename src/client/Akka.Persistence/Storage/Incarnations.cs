@@ -18,10 +18,10 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>The number after the last one that was recovered, stored or rejected; null if the actor uses another journal.</summary>
     public long? NextSequenceNr { get; set; }
 
-    /// <summary>Of the snapshot from which the actor has recovered, or 0. Another snapshot store may have one that is ahead of the events.</summary>
-    public long SnapshotSequenceNr { get; set; }
+    /// <summary>The actor's number after its recovery. A snapshot or the deletion mark may be ahead of the events.</summary>
+    public long RecoveredTo { get; set; }
 
-    public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > SnapshotSequenceNr;
+    public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > RecoveredTo;
 }
 
 /// <summary>Keeps an <see cref="Incarnation"/> for as long as the reference of its actor is in use.</summary>

@@ -1,0 +1,29 @@
+using Akka.Persistence;
+using Milena.Client;
+using Milena.Model;
+using Milena.Testing;
+
+namespace Milena.Akka.Persistence.Tests;
+
+/// <summary>An operator has deleted records from the topic of events.</summary>
+[Collection(SharedBroker.Name)]
+public sealed class RemovedRecordsTests(MilenaFixture milena)
+{
+    private MilenaClient Client => milena.Broker.Client;
+
+    [Fact]
+    public async Task Events_that_are_written_after_the_topic_was_emptied_are_not_hidden_by_an_earlier_deletion()
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.Partitions = 1);
+        await (await app.WriteAsync("a", JournalTests.Events(1, 5))).DeleteEventsAsync(5);
+        await RemoveAsync(app, before: 5);
+
+        var next = await app.RecoverAsync("a", Recovery.None);
+        Assert.Equal(5, (await (await app.RecoverAsync("a")).SaveSnapshotAsync("five")).SequenceNr);
+
+        Assert.Equal(new Stored(6), await next.PersistAtomicallyAsync(new Booked(6)));
+        Assert.Equal(JournalTests.Events(6, 6), (await app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None))).Replayed);
+    }
+
+    private Task<long> RemoveAsync(Application app, long before) => Client.Admin.DeleteRecordsAsync(new TopicPartition(app.Topic, 0), before);
+}
