@@ -25,5 +25,26 @@ public sealed class RemovedRecordsTests(MilenaFixture milena)
         Assert.Equal(JournalTests.Events(6, 6), (await app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None))).Replayed);
     }
 
+    [Fact]
+    public async Task A_recovery_or_query_fails_exactly_if_it_needs_a_removed_event()
+    {
+        await using var app = await Application.StartAsync(Client, configure: options => options.Partitions = 1);
+        var writer = await app.WriteAsync("a", JournalTests.Events(1, 2));
+        await writer.SaveSnapshotAsync("two");
+        await writer.PersistAtomicallyAsync(JournalTests.Events(3, 5));
+
+        await RemoveAsync(app, before: 2);
+        Assert.Equal(JournalTests.Events(3, 5), (await app.RecoverAsync("a")).Replayed);
+        await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None)));
+        await Assert.ThrowsAsync<InvalidDataException>(() => app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, 2)));
+
+        await RemoveAsync(app, before: 3);
+        var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
+        Assert.Contains("events of 'a' before event 4", error.Message, StringComparison.Ordinal);
+
+        await (await app.RecoverAsync("a", Recovery.None)).DeleteEventsAsync(3);
+        Assert.Equal(JournalTests.Events(4, 5), (await app.RecoverAsync("a")).Replayed);
+    }
+
     private Task<long> RemoveAsync(Application app, long before) => Client.Admin.DeleteRecordsAsync(new TopicPartition(app.Topic, 0), before);
 }

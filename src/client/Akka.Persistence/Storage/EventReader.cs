@@ -8,6 +8,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
 {
     /// <param name="refreshInterval">How often to ask for new events; null to end after those that exist.</param>
     /// <param name="deletedTo">The deletion mark that applies; null for the current one.</param>
+    /// <exception cref="InvalidDataException">Wanted events were removed from the topic.</exception>
     public async IAsyncEnumerable<StoredEvent> ReadAsync(
         string persistenceId, long fromSequenceNr, long toSequenceNr, TimeSpan? refreshInterval, long? deletedTo,
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -20,6 +21,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         }
 
         var version = await FindAsync(persistenceId, from, cancellation).ConfigureAwait(false);
+        var hasBegun = false;
         while (true)
         {
             var records = topics.Client.Keys.ReadAsync<string, byte[]>(topics.Events, persistenceId, version, cancellation: cancellation);
@@ -27,6 +29,12 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
             {
                 var stored = new StoredEvent(record);
                 var sequenceNr = stored.SequenceNr;
+                if (!hasBegun && sequenceNr > from && !stored.IsFirst)
+                {
+                    await RequireEarlierEventAsync(stored, cancellation).ConfigureAwait(false);
+                }
+
+                hasBegun = true;
                 if (sequenceNr >= from && sequenceNr <= toSequenceNr)
                 {
                     yield return stored;
@@ -46,6 +54,18 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
             }
 
             await Task.Delay(pause, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A gap behind a stored event comes from rejections. Records are only removed from the start of a partition.</summary>
+    private async Task RequireEarlierEventAsync(StoredEvent stored, CancellationToken cancellation)
+    {
+        var oldest = await topics.Client.Keys
+            .ReadPageAsync<string, byte[]>(topics.Events, stored.PersistenceId, maxRecords: 1, cancellation: cancellation).ConfigureAwait(false);
+        if (!oldest.Records.Any(record => record.Offset < stored.Version))
+        {
+            throw new InvalidDataException(
+                $"The events of '{stored.PersistenceId}' before event {stored.SequenceNr} were removed from the topic '{topics.Events}'.");
         }
     }
 
