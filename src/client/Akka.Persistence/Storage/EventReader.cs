@@ -13,7 +13,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         string persistenceId, long fromSequenceNr, long toSequenceNr, TimeSpan? refreshInterval, long? deletedTo,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
         var from = Math.Max(fromSequenceNr, (deletedTo ?? await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false)) + 1);
         if (from > toSequenceNr)
         {

@@ -29,7 +29,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         actor.PersistenceId,
         async () =>
         {
-            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            await topics.OpenAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             // The mark outlives events that are removed from the topic, and would hide new events with their numbers.
             // It is read first, so that it does not cover an event that the actor has not seen.
             var deleted = deletedTo ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
@@ -155,7 +155,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
     private async Task<Head> ReadHeadAsync(string persistenceId, CancellationToken cancellation)
     {
-        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
         var page = await topics.Client.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
             .ConfigureAwait(false);
         var head = page.Records is [var last] ? new Head(new StoredEvent(last).SequenceNr, page.Version) : new Head(0, KeyVersion.None);

@@ -22,7 +22,10 @@ internal static class Headers
     public const string SerializerId = "akka.serializer.id";
     public const string SerializerManifest = "akka.serializer.manifest";
 
-    public static KeyValuePair<string, byte[]?> Of(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
+    /// <summary>Throws for half of a surrogate pair, which the default encoding replaces in silence.</summary>
+    public static UTF8Encoding StrictUtf8 { get; } = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static KeyValuePair<string, byte[]?> Of(string name, string value) => new(name, StrictUtf8.GetBytes(value));
 
     public static KeyValuePair<string, byte[]?> Of(string name, long value) => Of(name, value.ToString(CultureInfo.InvariantCulture));
 

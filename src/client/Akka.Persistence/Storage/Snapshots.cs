@@ -23,7 +23,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         metadata.PersistenceId,
         async () =>
         {
-            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            await topics.OpenAsync(metadata.PersistenceId, cancellation).ConfigureAwait(false);
             await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
             var record = payloads.Write(snapshot, topics.State);
             var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
@@ -47,7 +47,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         async () =>
         {
             var persistenceId = actor.PersistenceId;
-            await topics.OpenAsync(cancellation).ConfigureAwait(false);
+            await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
             // A later mark may rely on a snapshot that this load does not see.
             actor.DeletedTo = await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
             for (Entry? incomplete = null; ;)
@@ -118,7 +118,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     /// <returns>The entries in the order of their sequence numbers.</returns>
     private async Task<(Entry[] Entries, long Version)> ReadListAsync(string persistenceId, CancellationToken cancellation)
     {
-        await topics.OpenAsync(cancellation).ConfigureAwait(false);
+        await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
         var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(persistenceId), cancellation: cancellation).ConfigureAwait(false);
         var entries = page.Records is [{ Value: { } list }] ? JsonSerializer.Deserialize<Entry[]>(list, JsonSerializerOptions.Web) : null;
         return (entries ?? [], page.Records.Count == 0 ? KeyVersion.None : page.Version);

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text.Unicode;
 using Milena.Client;
 using Milena.Model;
 
@@ -6,6 +8,9 @@ namespace Milena.Akka.Persistence.Storage;
 /// <summary>The topic of events and the compacted topic beside it. Creates them if they are missing, and checks them.</summary>
 internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 {
+    /// <summary>Leaves room in a key for the longest prefix in <see cref="State"/>, which is <c>snapshots/</c>.</summary>
+    private const int MaxIdBytes = KeyIndexes.MaxKeyBytes - 10;
+
     private static readonly Dictionary<string, string> OfEvents = new()
     {
         [KeyIndexes.Setting] = "true",
@@ -44,6 +49,17 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 
         return (await opening.WaitAsync(cancellation).ConfigureAwait(false))[0];
     }
+
+    /// <summary>Must complete before the keys of a persistence id are used.</summary>
+    /// <exception cref="ArgumentException">The id is too long, or would share its key with other ids.</exception>
+    public ValueTask<int> OpenAsync(string persistenceId, CancellationToken cancellation) =>
+        Utf8.FromUtf16(persistenceId, stackalloc byte[MaxIdBytes], out _, out _, replaceInvalidSequences: false) switch
+        {
+            OperationStatus.Done => OpenAsync(cancellation),
+            OperationStatus.DestinationTooSmall =>
+                throw new ArgumentException($"A persistence id has at most {MaxIdBytes} bytes in UTF-8.", nameof(persistenceId)),
+            _ => throw new ArgumentException("The persistence id has half of a surrogate pair, which UTF-8 cannot hold.", nameof(persistenceId)),
+        };
 
     private async Task<int> EnsureAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
