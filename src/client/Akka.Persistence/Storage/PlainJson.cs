@@ -14,14 +14,16 @@ internal sealed class PlainJson<T> : ISerde<T>
     private readonly JsonSerializerOptions _options = new(JsonSerializerDefaults.Web)
     {
         IncludeFields = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters).WithAddedModifier(RejectSubclasses),
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters),
     };
 
     /// <exception cref="JsonException">The value would be read as another one.</exception>
     public void Write(T value, IBufferWriter<byte> destination)
     {
         var written = JsonSerializer.SerializeToUtf8Bytes(value, _options);
-        var again = JsonSerializer.SerializeToUtf8Bytes(Read(written), _options);
+        var read = Read(written);
+        // This also runs the getters of the copy, so that both values have filled the same caches when their fields are compared.
+        var again = JsonSerializer.SerializeToUtf8Bytes(read, _options);
         if (!written.AsSpan().SequenceEqual(again) && !JsonNode.DeepEquals(JsonNode.Parse(written), JsonNode.Parse(again)))
         {
             throw new JsonException(
@@ -29,28 +31,18 @@ internal sealed class PlainJson<T> : ISerde<T>
                     + "Give each public member a setter, a parameter of the [JsonConstructor], or [JsonIgnore].");
         }
 
+        if (FieldComparer.FindDifference(value, read) is { } path)
+        {
+            throw new JsonException(
+                $"A {typeof(T).Name} would be read with another value at {path}. Make that member public, or mark it with [JsonIgnore]. "
+                    + "A subclass needs [JsonDerivedType] with a discriminator, and a member of type object needs a more exact type.");
+        }
+
         destination.Write(written);
     }
 
     public T Read(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize<T>(bytes, _options) ?? throw new JsonException("The JSON is null, and a value was expected.");
-
-    /// <summary>Only the members of the declared class would be written. A subclass that it lists is written by a contract of its own.</summary>
-    private static void RejectSubclasses(JsonTypeInfo type)
-    {
-        if (type is not { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false })
-        {
-            return;
-        }
-
-        type.OnSerializing += value =>
-        {
-            if (value.GetType() != type.Type)
-            {
-                throw new JsonException($"A {value.GetType().Name} would be read as a {type.Type.Name}. List it there with [JsonDerivedType].");
-            }
-        };
-    }
 
     private static void UsePrivateSetters(JsonTypeInfo type)
     {

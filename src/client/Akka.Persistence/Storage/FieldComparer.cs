@@ -1,0 +1,115 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Milena.Akka.Persistence.Storage;
+
+/// <summary>Compares two values by what their JSON does not show: their classes, and all their fields, also private ones.</summary>
+/// <remarks>System.Text.Json walks the values, so collections and scalars mean the same here as in the stored JSON.</remarks>
+internal static class FieldComparer
+{
+    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        ReferenceHandler = ReferenceHandler.IgnoreCycles,
+        Converters = { new AsText<string>(text => text), new AsText<char>(char.ToString), new AsText<object>(ClassOf) },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UseFields).WithAddedModifier(RejectMembersOfCollections),
+    };
+
+    /// <returns>The path of a field that differs; null if there is none.</returns>
+    /// <exception cref="JsonException">A value has something that JSON cannot hold.</exception>
+    public static string? FindDifference<T>(T first, T second)
+    {
+        var left = JsonSerializer.SerializeToUtf8Bytes(first, Options);
+        var right = JsonSerializer.SerializeToUtf8Bytes(second, Options);
+        return left.AsSpan().SequenceEqual(right) ? null : PathOfDifference(JsonNode.Parse(left), JsonNode.Parse(right), "$");
+    }
+
+    private static string? PathOfDifference(JsonNode? left, JsonNode? right, string path) => (left, right) switch
+    {
+        (JsonObject members, JsonObject others) when members.Count == others.Count =>
+            members.Select(member => PathOfDifference(member.Value, others[member.Key], $"{path}/{member.Key}")).FirstOrDefault(IsFound),
+        (JsonArray items, JsonArray others) when items.Count == others.Count =>
+            items.Select((item, index) => PathOfDifference(item, others[index], $"{path}/{index}")).FirstOrDefault(IsFound),
+        _ => JsonNode.DeepEquals(left, right) ? null : path,
+    };
+
+    private static bool IsFound(string? path) => path is not null;
+
+    private static string ClassOf(object value) => value.GetType().ToString();
+
+    private static void UseFields(JsonTypeInfo type)
+    {
+        if (type.Kind != JsonTypeInfoKind.Object)
+        {
+            return;
+        }
+
+        type.OnSerializing = null;
+        type.OnSerialized = null;
+        type.Properties.Clear();
+        Add("class", typeof(string), ClassOf);
+        foreach (var (field, member) in FieldsOf(type.Type))
+        {
+            Add($"{member.DeclaringType!.Name}.{member.Name}", field.FieldType, field.GetValue);
+        }
+
+        void Add(string name, Type of, Func<object, object?> get)
+        {
+            var property = type.CreateJsonPropertyInfo(of, name);
+            property.Get = get;
+            type.Properties.Add(property);
+        }
+    }
+
+    /// <summary>The JSON of a collection has only its items.</summary>
+    private static void RejectMembersOfCollections(JsonTypeInfo type)
+    {
+        if (type.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary))
+        {
+            return;
+        }
+
+        var lost = FieldsOf(type.Type).Select(found => found.Member).FirstOrDefault(member =>
+            member is PropertyInfo { GetMethod.IsPublic: true } or FieldInfo { IsPublic: true }
+            && member.DeclaringType!.Namespace?.Split('.') is not ["System", ..]);
+        if (lost is not null)
+        {
+            throw new JsonException($"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
+        }
+    }
+
+    /// <returns>Each field with its automatic property, or else with itself. Members that are ignored or have a converter are left out.</returns>
+    private static IEnumerable<(FieldInfo Field, MemberInfo Member)> FieldsOf(Type type)
+    {
+        for (var owner = type; owner is not null; owner = owner.BaseType)
+        {
+            foreach (var field in owner.GetFields(Declared).Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
+            {
+                var member = Array.Find<MemberInfo>(owner.GetProperties(Declared), each => field.Name == $"<{each.Name}>k__BackingField") ?? field;
+                if (member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.Always
+                    && !member.IsDefined(typeof(JsonConverterAttribute)))
+                {
+                    yield return (field, member);
+                }
+            }
+        }
+    }
+
+    private sealed class AsText<T>(Func<T, string> textOf) : JsonConverter<T>
+    {
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            throw new NotSupportedException("Fields are only written.");
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(BytesOf(value));
+
+        public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WritePropertyName(BytesOf(value));
+
+        private byte[] BytesOf(T value) => Headers.StrictUtf8.GetBytes(textOf(value));
+    }
+}
