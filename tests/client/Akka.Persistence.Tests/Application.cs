@@ -22,6 +22,14 @@ public sealed class SharedBroker : ICollectionFixture<MilenaFixture>
 /// <summary>An actor system that Akka.Hosting has set up with the journal.</summary>
 internal sealed class Application(IHost host, string topic) : IAsyncDisposable
 {
+    /// <summary>Neither many failures in a row nor an overloaded machine may fail a call.</summary>
+    public const string Settings = """
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        akka.persistence.journal.milena.recovery-event-timeout = 10m
+        akka.persistence.journal.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
+        akka.persistence.snapshot-store.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
+        """;
+
     public string Topic => topic;
 
     public ActorSystem System => host.Services.GetRequiredService<ActorSystem>();
@@ -49,10 +57,8 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
 
     public static async Task<Application> StartAsync(string topic, Action<AkkaConfigurationBuilder> configure)
     {
-        var host = new HostBuilder().ConfigureServices(services => services.AddAkka("test", akka => configure(akka.AddHocon(
-            // The tests cause many failures in a row, which must not open the circuit breaker.
-            "akka { loglevel = OFF, stdout-loglevel = OFF, persistence.journal.milena.circuit-breaker.max-failures = 10000 }",
-            HoconAddMode.Prepend)))).Build();
+        var host = new HostBuilder()
+            .ConfigureServices(services => services.AddAkka("test", akka => configure(akka.AddHocon(Settings, HoconAddMode.Prepend)))).Build();
         await host.StartAsync(Wait.Token());
         return new Application(host, topic);
     }

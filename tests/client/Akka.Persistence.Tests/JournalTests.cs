@@ -125,7 +125,8 @@ public sealed class JournalTests(MilenaFixture milena)
 
         Assert.Equal(Events(1001, 1003), (await app.RecoverAsync("a")).Replayed);
 
-        Assert.InRange(Assert.Single(reads, read => read.MaxRecords > 1).FromVersion, 1000, 1500);
-        Assert.InRange(reads.Count, 2, 14);
+        // The client repeats a read while the leader's lease has run out.
+        Assert.InRange(Assert.Single(reads.Distinct(), read => read.MaxRecords > 1).FromVersion, 1000, 1500);
+        Assert.InRange(reads.Distinct().Count(), 2, 14);
     }
 }
