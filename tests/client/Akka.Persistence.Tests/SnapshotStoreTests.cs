@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
 using AkkaPersistence = Akka.Persistence.Persistence;
@@ -100,6 +101,37 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         await actor.AskAsync<SaveSnapshotFailure>(persistent => persistent.SaveSnapshot(new Unwritable()));
 
         Assert.Equal("state", (await app.RecoverAsync("a")).Snapshot?.Snapshot);
+    }
+
+    [Fact]
+    public async Task A_save_whose_retry_conflicts_does_not_list_parts_that_another_system_has_deleted()
+    {
+        Incarnation? waitingRival = null;
+        var transport = new WatchedTransport
+        {
+            Responded = async (_, request) =>
+            {
+                // Only the append of the list expects a version.
+                if (request is AppendToKeysRequest { Appends: [{ ExpectedVersion: >= 0 }] }
+                    && Interlocked.Exchange(ref waitingRival, null) is { } rival)
+                {
+                    await rival.SaveSnapshotAsync("state");
+                    // The retry of a lost response ends so, once compaction has removed the record with its append id.
+                    throw new VersionConflictException("state", 0, 1);
+                }
+            },
+        };
+        await using var client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers);
+        await using var first = await Application.StartAsync(client);
+        await using var second = await Application.StartAsync(Client, first.Topic);
+        var writer = await first.WriteAsync("a", new Booked(1));
+        await writer.SaveSnapshotAsync("state");
+        waitingRival = await second.RecoverAsync("a");
+
+        await writer.SaveSnapshotAsync("state");
+
+        Assert.Null(waitingRival);
+        Assert.Equal("state", (await second.RecoverAsync("a")).Snapshot?.Snapshot);
     }
 
     private static SnapshotMetadata At(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));

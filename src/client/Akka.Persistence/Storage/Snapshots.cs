@@ -26,20 +26,26 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
             await topics.OpenAsync(metadata.PersistenceId, cancellation).ConfigureAwait(false);
             await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
             var record = payloads.Write(snapshot, topics.State);
-            var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
-            var saved = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
-            foreach (var (index, part) in parts.Index())
+            List<Entry> attempts = [];
+            do
             {
-                KeyRecord<byte[]>[] records = [record with { Value = part }];
-                await Keys.AppendRecordsAsync(topics.State, KeyOf(saved, index), KeyVersion.None, records, cancellation: cancellation)
-                    .ConfigureAwait(false);
+                // A conflict may answer the retry of an append that has succeeded. Another actor system may have deleted those parts since.
+                attempts.Add(await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false));
             }
+            while (!await TryUpdateAsync(metadata.PersistenceId, entries => With(entries, attempts[^1]), cancellation).ConfigureAwait(false));
 
-            await UpdateAsync(metadata.PersistenceId, entries => With(entries, saved), cancellation).ConfigureAwait(false);
+            await DeletePartsAsync(attempts.SkipLast(1), cancellation).ConfigureAwait(false);
         });
 
     public Task DeleteAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
-        persistenceId, () => UpdateAsync(persistenceId, entries => [.. entries.Where(entry => !matches(entry))], cancellation));
+        persistenceId,
+        async () =>
+        {
+            while (!await TryUpdateAsync(persistenceId, entries => [.. entries.Where(entry => !matches(entry))], cancellation).ConfigureAwait(false))
+            {
+                // The next attempt reads the changed list.
+            }
+        });
 
     /// <returns>The matching snapshot with the highest sequence number; null if there is none.</returns>
     public Task<SelectedSnapshot?> LoadAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
@@ -86,34 +92,47 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         return [.. older, saved, .. newer];
     }
 
-    private async Task UpdateAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
+    private async Task<Entry> WritePartsAsync(SnapshotMetadata metadata, KeyRecord<byte[]> record, CancellationToken cancellation)
     {
-        while (true)
+        var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
+        var entry = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
+        foreach (var (index, part) in parts.Index())
         {
-            var (before, version) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
-            var after = update(before);
-            if (after.SequenceEqual(before))
-            {
-                return;
-            }
-
-            try
-            {
-                var list = JsonSerializer.SerializeToUtf8Bytes(after, JsonSerializerOptions.Web);
-                await Keys.AppendAsync(topics.State, KeyOf(persistenceId), version, list, cancellation).ConfigureAwait(false);
-            }
-            catch (VersionConflictException)
-            {
-                // Another actor system has changed the list.
-                continue;
-            }
-
-            var unused = before.Except(after).SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => KeyOf(entry, part)));
-            await Task.WhenAll(unused.Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)))
+            KeyRecord<byte[]>[] records = [record with { Value = part }];
+            await Keys.AppendRecordsAsync(topics.State, KeyOf(entry, index), KeyVersion.None, records, cancellation: cancellation)
                 .ConfigureAwait(false);
-            return;
         }
+
+        return entry;
     }
+
+    /// <returns>False if another actor system has changed the list meanwhile.</returns>
+    private async Task<bool> TryUpdateAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
+    {
+        var (before, version) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+        var after = update(before);
+        if (after.SequenceEqual(before))
+        {
+            return true;
+        }
+
+        try
+        {
+            var list = JsonSerializer.SerializeToUtf8Bytes(after, JsonSerializerOptions.Web);
+            await Keys.AppendAsync(topics.State, KeyOf(persistenceId), version, list, cancellation).ConfigureAwait(false);
+        }
+        catch (VersionConflictException)
+        {
+            return false;
+        }
+
+        await DeletePartsAsync(before.Except(after), cancellation).ConfigureAwait(false);
+        return true;
+    }
+
+    private Task<long[]> DeletePartsAsync(IEnumerable<Entry> entries, CancellationToken cancellation) => Task.WhenAll(entries
+        .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => KeyOf(entry, part)))
+        .Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)));
 
     /// <returns>The entries in the order of their sequence numbers.</returns>
     private async Task<(Entry[] Entries, long Version)> ReadListAsync(string persistenceId, CancellationToken cancellation)
