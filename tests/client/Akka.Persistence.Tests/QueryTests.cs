@@ -1,5 +1,6 @@
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
+using Akka.Streams;
 using Akka.Streams.Dsl;
 using Milena.Client;
 using Milena.Support;
@@ -56,6 +57,23 @@ public sealed class QueryTests(MilenaFixture milena)
         int[][] expected = [[1, 2, 3, 4], [2, 4], [1, 2, 3, 4, 5], [1, 2, 3], [1, 3], [1, 2, 3]];
         Assert.Equal(expected, (await Task.WhenAll(results)).Select(amounts => amounts.Order().ToArray()));
         Assert.Equal(["a", "b"], (await ids).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_current_query_completes_after_its_last_event_without_more_demand()
+    {
+        await using var app = await Application.StartAsync(Client);
+        await app.WriteAsync("a", new Booked(1));
+
+        foreach (var query in new[] { app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue), app.Queries.CurrentAllEvents() })
+        {
+            // The stage takes one event, and asks for the next one only when its task completes.
+            var completed = query.WatchTermination(Keep.Right)
+                .SelectAsync(1, _ => new TaskCompletionSource<bool>().Task)
+                .To(Sink.Ignore<bool>()).Run(app.System.Materializer());
+            await completed.InTime();
+            Assert.True(completed.IsCompletedSuccessfully);
+        }
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Akka.Streams.Stage;
 namespace Milena.Akka.Persistence.Query;
 
 /// <summary>Emits an asynchronous sequence on demand. When the stream ends, a pending read is cancelled and awaited before the disposal.</summary>
+/// <remarks>It reads one element ahead, because Akka's queries complete after their last element without more demand.</remarks>
 internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
 {
     private readonly Func<CancellationToken, IAsyncEnumerable<T>> _read;
@@ -25,6 +26,7 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
         private readonly IAsyncEnumerator<T> _elements;
         private readonly Action<Task<bool>> _onMoved;
         private Task _moving = Task.CompletedTask;
+        private Task<bool>? _ready;
 
         public Logic(EnumerableSource<T> stage)
             : base(stage.Shape)
@@ -35,7 +37,23 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
             SetHandler(_outlet, this);
         }
 
+        public override void PreStart() => Move();
+
         public override void OnPull()
+        {
+            if (_ready is { } moved)
+            {
+                _ready = null;
+                // An error waits for demand, so that it does not overtake the processing of the last element. Here it fails the stage.
+                moved.GetAwaiter().GetResult();
+                Push(_outlet, _elements.Current);
+                Move();
+            }
+        }
+
+        public override void PostStop() => _ = CloseAsync();
+
+        private void Move()
         {
             var moving = _elements.MoveNextAsync().AsTask();
             _moving = moving;
@@ -49,25 +67,25 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
             }
         }
 
-        public override void PostStop() => _ = CloseAsync();
-
-        /// <remarks>What this throws fails the stage.</remarks>
         private void OnMoved(Task<bool> moved)
         {
-            if (moved.GetAwaiter().GetResult())
-            {
-                Push(_outlet, _elements.Current);
-            }
-            else
+            if (moved is { IsCompletedSuccessfully: true, Result: false })
             {
                 CompleteStage();
+                return;
+            }
+
+            _ready = moved;
+            if (IsAvailable(_outlet))
+            {
+                OnPull();
             }
         }
 
         private async Task CloseAsync()
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
-            // The read's error has failed the stage already, or comes from this cancellation.
+            // The read's error has failed the stage already, or concerns an element that is no longer wanted.
             await _moving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _elements.DisposeAsync().ConfigureAwait(false);
             _stopping.Dispose();
