@@ -16,7 +16,8 @@ public sealed partial class QuorumMachine
     private long? _caughtUpMs;
 
     /// <summary>A time at which nothing beyond this replica's <see cref="HighWatermark"/> was committed; null if it knows of none.</summary>
-    public long? CaughtUpMs(long nowMs) => Role == QuorumRole.Leader && HasCommittedInEpoch ? nowMs : _caughtUpMs;
+    public long? CaughtUpMs(long nowMs) =>
+        Role == QuorumRole.Leader && HasCommittedInEpoch ? _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs) : _caughtUpMs;
 
     /// <summary>Before that, a new leader's high watermark may lag behind its predecessor's.</summary>
     private bool HasCommittedInEpoch => _log.StartEpoch == Epoch || HighWatermark > _log.EndOf(Epoch - 1).EndOffset;

@@ -108,10 +108,12 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_leader_is_caught_up_from_its_first_commit_on()
+    public void A_leader_was_caught_up_when_a_majority_last_fetched_if_it_has_committed_in_its_epoch()
     {
-        Assert.Null(new MachineFixture().Lead().Machine.CaughtUpMs(nowMs: 7));
-        Assert.Equal(7, new MachineFixture().LeadAndCommit().Machine.CaughtUpMs(nowMs: 7));
+        var elected = new MachineFixture().Lead();
+        Assert.Null(elected.Machine.CaughtUpMs(elected.NowMs));
+        var leader = new MachineFixture().LeadAndCommit();
+        Assert.Equal(leader.NowMs, leader.Machine.CaughtUpMs(leader.NowMs + 500));
     }
 
     [Fact]
