@@ -186,7 +186,7 @@ public sealed class KeyRequests
     private ValueTask WhenCommittedAsync(Replica replica, int epoch, long end) =>
         WhenAsync(replica, epoch, () => replica.HighWatermark >= end);
 
-    /// <summary>A key without records has its version from the log start, which a successor must not move back. Tiered storage has one start.</summary>
+    /// <summary>A key without records has its version from the log start, which no successor may move back. A tier has one start.</summary>
     private ValueTask WhenDeletedAsync(Replica replica, int epoch, long start) =>
         WhenAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
 
