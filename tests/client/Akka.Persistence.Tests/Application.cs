@@ -27,6 +27,7 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
         akka { loglevel = OFF, stdout-loglevel = OFF }
         akka.persistence.journal.milena.recovery-event-timeout = 10m
         akka.persistence.journal.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
+        audit-journal { recovery-event-timeout = 10m, circuit-breaker.call-timeout = 10m }
         akka.persistence.snapshot-store.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
         """;
 

@@ -37,6 +37,21 @@ public sealed class FencingTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task An_actor_does_not_write_to_a_topic_that_was_created_again_where_its_version_matches()
+    {
+        await using var first = await Application.StartAsync(Client);
+        var outdated = await first.WriteAsync("a", new Booked(1));
+        await Client.Admin.DeleteTopicAsync(first.Topic);
+        await using var second = await Application.StartAsync(Client, first.Topic);
+        await second.WriteAsync("a", new Booked(2));
+
+        var failed = Assert.IsType<Failed>(await outdated.PersistAtomicallyAsync(new Booked(3)));
+
+        Assert.Contains("created again", failed.Cause.Message, StringComparison.Ordinal);
+        Assert.Equal([new Booked(2)], (await second.RecoverAsync("a")).Replayed);
+    }
+
+    [Fact]
     public async Task A_rejected_event_does_not_let_its_actor_follow_the_event_of_another_incarnation()
     {
         await using var app = await Application.StartAsync(Client);

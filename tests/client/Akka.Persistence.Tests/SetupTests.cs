@@ -57,7 +57,7 @@ public sealed partial class SetupTests(MilenaFixture milena)
         var hocon = string.Concat(HoconBlock().Matches(page).Select(block => block.Groups[1].Value))
             .Replace("localhost:9092", milena.Broker.BootstrapServers, StringComparison.Ordinal)
             .Replace("Shop.OrderPlaced, Shop", typeof(Deposited).AssemblyQualifiedName, StringComparison.Ordinal);
-        var config = ConfigurationFactory.ParseString(hocon).WithFallback(Application.Settings).WithFallback(MilenaPersistence.Configuration);
+        var config = ConfigurationFactory.ParseString(Application.Settings).WithFallback(hocon).WithFallback(MilenaPersistence.Configuration);
         using var system = ActorSystem.Create("shop", config);
 
         var actor = await Incarnation.StartAsync(system, "a");

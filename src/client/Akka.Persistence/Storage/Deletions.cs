@@ -24,7 +24,7 @@ internal sealed class Deletions(Topics topics)
             try
             {
                 var text = sequenceNr.ToString(CultureInfo.InvariantCulture);
-                await topics.Client.Keys.AppendAsync(topics.State, KeyOf(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
+                await topics.Keys.AppendAsync(topics.State, KeyOf(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
                 return;
             }
             catch (VersionConflictException)
@@ -38,7 +38,7 @@ internal sealed class Deletions(Topics topics)
 
     private async Task<(long SequenceNr, long Version)> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
     {
-        var page = await topics.Client.Keys.ReadLatestAsync<string, string>(topics.State, KeyOf(persistenceId), cancellation: cancellation)
+        var page = await topics.Keys.ReadLatestAsync<string, string>(topics.State, KeyOf(persistenceId), cancellation: cancellation)
             .ConfigureAwait(false);
         return page.Records is [var last] ? (long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture), page.Version) : (0, KeyVersion.None);
     }

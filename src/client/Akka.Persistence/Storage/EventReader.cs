@@ -24,7 +24,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         var hasBegun = false;
         while (true)
         {
-            var records = topics.Client.Keys.ReadAsync<string, byte[]>(topics.Events, persistenceId, version, cancellation: cancellation);
+            var records = topics.Keys.ReadAsync<string, byte[]>(topics.Events, persistenceId, version, cancellation: cancellation);
             await foreach (var record in records.ConfigureAwait(false))
             {
                 var stored = new StoredEvent(record);
@@ -60,7 +60,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
     /// <summary>A gap behind a stored event comes from rejections. Records are only removed from the start of a partition.</summary>
     private async Task RequireEarlierEventAsync(StoredEvent stored, CancellationToken cancellation)
     {
-        var oldest = await topics.Client.Keys
+        var oldest = await topics.Keys
             .ReadPageAsync<string, byte[]>(topics.Events, stored.PersistenceId, maxRecords: 1, cancellation: cancellation).ConfigureAwait(false);
         if (!oldest.Records.Any(record => record.Offset < stored.Version))
         {
@@ -103,6 +103,6 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         return low;
 
         Task<KeyPage<string, byte[]>> ReadPageAsync(long version, int maxRecords) =>
-            topics.Client.Keys.ReadPageAsync<string, byte[]>(topics.Events, persistenceId, version, maxRecords, cancellation: cancellation);
+            topics.Keys.ReadPageAsync<string, byte[]>(topics.Events, persistenceId, version, maxRecords, cancellation: cancellation);
     }
 }

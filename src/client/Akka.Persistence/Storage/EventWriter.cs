@@ -143,7 +143,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
         try
         {
-            var version = await topics.Client.Keys.AppendRecordsAsync(topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
+            var version = await topics.Keys.AppendRecordsAsync(topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
                 .ConfigureAwait(false);
             Remember(persistenceId, new Head(append.LastSequenceNr, version));
         }
@@ -156,7 +156,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private async Task<Head> ReadHeadAsync(string persistenceId, CancellationToken cancellation)
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        var page = await topics.Client.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
+        var page = await topics.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
             .ConfigureAwait(false);
         var head = page.Records is [var last] ? new Head(new StoredEvent(last).SequenceNr, page.Version) : new Head(0, KeyVersion.None);
         Remember(persistenceId, head);

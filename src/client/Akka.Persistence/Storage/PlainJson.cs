@@ -34,7 +34,7 @@ internal sealed class PlainJson<T> : ISerde<T>
         if (FieldComparer.FindDifference(value, read) is { } path)
         {
             throw new JsonException(
-                $"A {typeof(T).Name} would be read with another value at {path}. Make that member public, or mark it with [JsonIgnore]. "
+                $"A {typeof(T).Name} would be read with another value at {path}. Make that member public, or give a cache's field [JsonIgnore]. "
                     + "A subclass needs [JsonDerivedType] with a discriminator, and a member of type object needs a more exact type.");
         }
 

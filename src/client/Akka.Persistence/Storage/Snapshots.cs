@@ -17,7 +17,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private readonly KeyQueue _queue = new();
 
-    private KeyClient Keys => topics.Client.Keys;
+    private KeyClient Keys => topics.Keys;
 
     public Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation) => _queue.RunAsync(
         metadata.PersistenceId,

@@ -26,6 +26,8 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 
     public MilenaClient Client => client;
 
+    public KeyClient Keys { get; } = new(client.Cluster, pinsTopics: true);
+
     public string Events { get; } = options.Topic;
 
     public string State { get; } = $"{options.Topic}-state";
@@ -85,7 +87,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
         }
 
         // The client finds a new topic only when the broker that it asks knows it too.
-        await client.Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation).ConfigureAwait(false);
+        await Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation).ConfigureAwait(false);
         return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false)).Partitions.Count;
     }
 }

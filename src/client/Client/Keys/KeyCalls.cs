@@ -6,8 +6,10 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>Sends the requests of <see cref="KeyClient"/> to the leader of a key's partition, and retries them.</summary>
-internal sealed class KeyCalls(ClusterLink cluster)
+/// <param name="pinsTopics"><inheritdoc cref="KeyClient(ClusterLink, bool)" path="/param[@name='pinsTopics']"/></param>
+internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 {
+    private readonly ConcurrentDictionary<string, Guid>? _pinned = pinsTopics ? new() : null;
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
 
     /// <param name="batch">Carries an append id, so that it may be sent again.</param>
@@ -67,11 +69,13 @@ internal sealed class KeyCalls(ClusterLink cluster)
             ClientException problem;
             try
             {
-                var (error, message, result) = partition.Leader < 0
-                    ? (ErrorCode.LeaderNotAvailable, null, default!)
+                var (error, message, result) = _pinned?.TryGetValue(topic, out var id) == true && id != view.Id
+                    ? (ErrorCode.InvalidTopicException, $"The topic '{topic}' was deleted and created again. Restart the application.", default!)
+                    : partition.Leader < 0 ? (ErrorCode.LeaderNotAvailable, null, default!)
                     : await send(view.Id, partition, cancellation).ConfigureAwait(false);
                 if (error == ErrorCode.None)
                 {
+                    _pinned?.TryAdd(topic, view.Id);
                     return result;
                 }
 

@@ -20,10 +20,11 @@ public sealed class KeyClient
     private readonly ClusterLink _cluster;
     private readonly KeyCalls _calls;
 
-    internal KeyClient(ClusterLink cluster)
+    /// <param name="pinsTopics">Whether calls fail once a topic that was used is created again, where an old version could match by chance.</param>
+    internal KeyClient(ClusterLink cluster, bool pinsTopics = false)
     {
         _cluster = cluster;
-        _calls = new KeyCalls(cluster);
+        _calls = new KeyCalls(cluster, pinsTopics);
     }
 
     /// <summary>Appends one record if the key has the expected version.</summary>
