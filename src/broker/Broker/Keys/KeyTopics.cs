@@ -38,9 +38,14 @@ internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? 
 {
     public string? FindProblem(in RecordView record) => (record.HasKey ? FindProblem(record.Key) : null) ?? next?.FindProblem(record);
 
-    public string? FindProblem(ReadOnlySpan<byte> key) => KeyIndexes.CheckLimits(key.Length)
-        ?? (partitions == 1 || Murmur2Hash.PartitionOf(key, partitions) == partition
+    public string? FindProblem(ReadOnlySpan<byte> key) =>
+        KeyIndexes.CheckLimits(key.Length) ?? CheckPartition(key, partition, partitions, "topic with a key index");
+
+    /// <param name="kind">The kind of topic that demands the Java client's placement, for the message.</param>
+    /// <returns>Null if the key belongs in the partition.</returns>
+    public static string? CheckPartition(ReadOnlySpan<byte> key, int partition, int partitions, string kind) =>
+        partitions == 1 || Murmur2Hash.PartitionOf(key, partitions) == partition
             ? null
-            : $"The topic has a key index, and this key belongs in partition {Murmur2Hash.PartitionOf(key, partitions)}, not {partition}. "
-                + "Use the Java client's partitioner: in librdkafka, partitioner=murmur2_random.");
+            : $"This key belongs in partition {Murmur2Hash.PartitionOf(key, partitions)} of the {kind}, not in {partition}. "
+                + "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random.";
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Milena.Broker.Keys;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -121,11 +122,7 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // A cancel in another partition than its schedule would have no effect.
-        var expected = Murmur2Hash.PartitionOf(record.Key, _partitions);
-        return expected == _partition
-            ? null
-            : $"This key belongs in partition {expected} of the schedule topic, not in {_partition}. Use the partitioner of Kafka's Java client; "
-                + "with librdkafka, set partitioner=murmur2_random.";
+        return KeyPlacement.CheckPartition(record.Key, _partition, _partitions, "schedule topic");
     }
 
     private string? ReadDue(bool isAt, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)

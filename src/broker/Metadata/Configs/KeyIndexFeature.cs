@@ -12,8 +12,7 @@ public static class KeyIndexFeature
 
     /// <returns>Null if a topic may get these settings.</returns>
     internal static string? Check(MetadataImage image, IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after) =>
-        KeyIndexRules.IsOn(after) && !KeyIndexRules.IsOn(before)
-        && image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Name)) is { } earlier
+        KeyIndexRules.IsOn(after) && !KeyIndexRules.IsOn(before) && image.FindBrokerWithout(Name) is { } earlier
             ? $"{KeyIndexes.Setting} cannot be set while broker {earlier.Id} runs an earlier version."
             : null;
 }

@@ -61,7 +61,7 @@ public sealed class ScheduleTopics
             return "The target of a schedule topic cannot itself be a schedule topic.";
         }
 
-        return image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Feature)) is { } earlier
+        return image.FindBrokerWithout(Feature) is { } earlier
             ? $"{Schedules.TargetSetting} cannot be set while broker {earlier.Id} runs an earlier version."
             : null;
     }

@@ -208,7 +208,7 @@ public static class AlterConfigsDecision
     /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
     private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change) =>
         target == ConfigResource.AllBrokers && change.Operation != Operation.Delete && ListenerSettings.IsLimit(change.Name)
-        && image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == ListenerLimitsFeature)) is { } earlier
+        && image.FindBrokerWithout(ListenerLimitsFeature) is { } earlier
             ? $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version."
             : null;
 

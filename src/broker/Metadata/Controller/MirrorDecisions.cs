@@ -71,7 +71,7 @@ public static class MirrorDecisions
             return Reject(ErrorCode.InvalidRequest, $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
         }
 
-        if (image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == MirrorsImage.Feature)) is { } earlier)
+        if (image.FindBrokerWithout(MirrorsImage.Feature) is { } earlier)
         {
             return Reject(
                 ErrorCode.UnsupportedVersion,

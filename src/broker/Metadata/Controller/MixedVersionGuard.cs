@@ -21,8 +21,7 @@ public static class MixedVersionGuard
             : null;
 
     /// <summary>Finds a broker that cannot read these records. All versions that can also register <see cref="Features.ShareVersionName"/>.</summary>
-    public static BrokerRegistration? Find(MetadataImage image) =>
-        image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Features.ShareVersionName));
+    public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);
 
     private static IResponseMessage Respond(IRequestMessage request, string reason) => request switch
     {

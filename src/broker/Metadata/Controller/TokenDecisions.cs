@@ -26,7 +26,7 @@ public static class TokenDecisions
     public static Decision Create(MetadataImage image, CreateDelegationTokenRequest request, ControllerContext context)
     {
         // A broker of an earlier version would end at the record, and one without the key would refuse the token's logins.
-        if (!image.Brokers.Values.All(broker => broker.Features.Any(feature => feature.Name == Feature)))
+        if (image.FindBrokerWithout(Feature) is not null)
         {
             return Decision.Reject(new CreateDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenAuthDisabled });
         }

@@ -36,6 +36,10 @@ public sealed record MetadataImage(
 
     public TopicImage? FindTopic(Guid id) => TopicsById.GetValueOrDefault(id);
 
+    /// <summary>A broker that has not registered a feature, and so runs an earlier version; null if all have.</summary>
+    public BrokerRegistration? FindBrokerWithout(string feature) =>
+        Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(registered => registered.Name == feature));
+
     /// <summary>Whether the log directory of a broker's replica is online, as far as the broker has reported.</summary>
     public bool HasOnlineReplica(PartitionRegistration partition, int brokerId) =>
         Brokers.TryGetValue(brokerId, out var broker) && broker.IsOnline(partition.DirectoryOf(brokerId));

@@ -1,3 +1,4 @@
+using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -46,6 +47,26 @@ public sealed class ConfigEffectTests
         Assert.Equal(ErrorCode.InvalidConfig, Set(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
         Assert.Equal(ErrorCode.None, Set(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
         Assert.Equal(ErrorCode.None, Set(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+    }
+
+    [Theory]
+    [InlineData(false, ErrorCode.InvalidConfig)]
+    [InlineData(true, ErrorCode.None)]
+    public void A_topic_gets_a_key_index_only_when_no_earlier_broker_is_registered(bool isUpgraded, ErrorCode expected)
+    {
+        var (first, second) = (Images.Broker(1), Images.Broker(2, fenced: true));
+        first.Features = [new() { Name = KeyIndexFeature.Name, MaxSupportedVersion = 1 }];
+        second.Features = isUpgraded ? first.Features : [];
+        var image = Images.Of(first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        var request = new CreateTopicsRequest { Topics = [new() { Name = "events", NumPartitions = 2, ReplicationFactor = 1 }] };
+        request.Topics[0].Configs = [new() { Name = KeyIndexes.Setting, Value = "true" }];
+        var decision = CreateTopicsDecision.Decide(image, request, Decisions.Context() with { NewId = Guid.NewGuid });
+
+        var created = ((CreateTopicsResponse)decision.Response).Topics[0];
+        Assert.Equal(expected, created.ErrorCode);
+        Assert.Equal(!isUpgraded, created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
+        Assert.Equal(expected, Set(image, Orders, KeyIndexes.Setting, "true").Error);
+        Assert.Equal(ErrorCode.None, Set(image, Orders, KeyIndexes.Setting, "false").Error);
     }
 
     [Theory]
