@@ -57,7 +57,8 @@ public sealed class RequestDispatcher : IRequestDispatcher
     /// </summary>
     public bool MayOverlap(short earlierApiKey, short laterApiKey) =>
         earlierApiKey == laterApiKey
-        && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys or ApiKey.ReadKey;
+        && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys or ApiKey.ReadKey
+            or ApiKey.RestoreRecords;
 
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
     {

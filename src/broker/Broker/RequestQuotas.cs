@@ -72,6 +72,7 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
     {
         ProduceRequest produce => produce.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length)),
         AppendToKeysRequest appends => appends.Appends.Sum(append => (long)append.Records.Length),
+        RestoreRecordsRequest restore => restore.Records.Length,
         _ => 0,
     };
 

@@ -38,7 +38,7 @@ internal static class RequestRules
         : $"a request of {size} bytes is outside the limits of {MinFrameBytes} and {maxBytes}";
 
     public static bool WaitsForMemory(int size, short apiKey) =>
-        size > ((ApiKey)apiKey is ApiKey.Produce or ApiKey.AppendToKeys ? SmallProduceBytes : SmallRequestBytes);
+        size > ((ApiKey)apiKey is ApiKey.Produce or ApiKey.AppendToKeys or ApiKey.RestoreRecords ? SmallProduceBytes : SmallRequestBytes);
 
     /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special response.</param>
     /// <param name="reason">Why the connection must be closed.</param>

@@ -55,6 +55,9 @@ public sealed partial class ReplicaActor
         public const int AnyEpoch = -1;
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
+        /// <summary>The log end offset that the batch must continue, unless the log already has it. Null for any.</summary>
+        public long? AtOffset { get; init; }
+
         /// <summary>Null for a plain append.</summary>
         internal KeyCondition? Condition { get; init; }
 

@@ -30,6 +30,9 @@ public readonly record struct BatchRules()
     /// <summary>Coordinators write control batches and their own sequences; clients may not.</summary>
     public bool FromCoordinator { get; init; }
 
+    /// <summary>The batch is copied from another log: it has its base offset, and may lack the records of any or all of its offsets.</summary>
+    public bool KeepsOffsets { get; init; }
+
     /// <summary>A condition of the topic's own for each record; null for none.</summary>
     public IRecordCheck? RecordCheck { get; init; }
 

@@ -62,7 +62,7 @@ public static class BatchValidator
             message = $"The batch's magic ({magic}) or length does not fit its {batch.Length} bytes.";
             return ErrorCode.CorruptMessage;
         }
-        if (header.BaseOffset != 0 && !rules.FromCoordinator)
+        if (header.BaseOffset != 0 && !rules.FromCoordinator && !rules.KeepsOffsets)
         {
             message = $"The base offset of a produced batch should be 0, but it is {header.BaseOffset}.";
             return ErrorCode.InvalidRecord;
@@ -86,8 +86,9 @@ public static class BatchValidator
     {
         if (!Compression.IsKnown(header.Codec)) return $"Unknown compression codec {(int)header.Codec}.";
         if (header.LastOffsetDelta < 0) return $"The batch's last offset delta is {header.LastOffsetDelta}.";
-        if (header.RecordCount <= 0) return $"The batch declares {header.RecordCount} records.";
-        if (header.RecordCount != header.LastOffsetDelta + 1L)
+        if (header.RecordCount < (rules.KeepsOffsets ? 0 : 1)) return $"The batch declares {header.RecordCount} records.";
+        if (rules.KeepsOffsets && header.IsTransactional) return "A batch that keeps its offsets cannot be part of a transaction.";
+        if (rules.KeepsOffsets ? header.LastOffsetDelta == int.MaxValue : header.RecordCount != header.LastOffsetDelta + 1L)
         {
             return $"The batch declares {header.RecordCount} records, but its offsets cover {header.LastOffsetDelta + 1L}.";
         }
@@ -114,6 +115,7 @@ public static class BatchValidator
         var latest = rules.NowMs > long.MaxValue - rules.TimestampAfterMaxMs ? long.MaxValue : rules.NowMs + rules.TimestampAfterMaxMs;
         var check = rules.RecordCheck;
         var reader = new RecordReader(records);
+        var lastDelta = -1;
         for (var index = 0; index < header.RecordCount; index++)
         {
             if (!reader.TryRead(out var record))
@@ -122,15 +124,16 @@ public static class BatchValidator
                     ? $"Record {index} of the batch is malformed."
                     : $"The batch declares {header.RecordCount} records, but holds {index}.");
             }
-            if (record.OffsetDelta != index)
+            if (rules.KeepsOffsets ? record.OffsetDelta <= lastDelta || record.OffsetDelta > header.LastOffsetDelta : record.OffsetDelta != index)
             {
                 return Reject(ErrorCode.InvalidRecord, $"Record {index} of the batch has the offset delta {record.OffsetDelta}.");
             }
+            lastDelta = record.OffsetDelta;
             var timestamp = header.BaseTimestamp + record.TimestampDelta;
             if (timestamp > walk.MaxTimestamp)
             {
                 walk.MaxTimestamp = timestamp;
-                walk.OffsetDeltaOfMaxTimestamp = index;
+                walk.OffsetDeltaOfMaxTimestamp = record.OffsetDelta;
             }
             if (check is not null && check.FindProblem(record) is { } problem)
             {
@@ -167,8 +170,8 @@ public static class BatchValidator
     {
         var appendTime = rules.TimestampType == TimestampType.LogAppendTime;
         var maxTimestamp = appendTime ? rules.NowMs : walk.MaxTimestamp;
-        // Never compress a control batch: brokers read markers without decompressing.
-        var codec = header.IsControl ? header.Codec : rules.TargetCodec ?? header.Codec;
+        // Never compress a control batch, or one without records: readers do not decompress them.
+        var codec = header.IsControl || header.RecordCount == 0 ? header.Codec : rules.TargetCodec ?? header.Codec;
         var attributes = (short)((header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.TimestampTypeBit))
             | (int)codec | (appendTime ? RecordBatchHeader.TimestampTypeBit : 0));
         PooledBytes? replacement = null;

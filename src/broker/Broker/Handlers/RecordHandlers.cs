@@ -56,6 +56,14 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         return response;
     }
 
+    /// <summary>Raises a leader's log start offset on all replicas, whatever the topic's cleanup policy.</summary>
+    internal async Task<ErrorCode> MoveStartAsync(Replica leader, long offset, int timeoutMs, CancellationToken closed)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, timeoutMs)), broker.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closed);
+        return (await DeleteEverywhereAsync(leader, offset, new Timeouts(either.Token, either.Token, either.Token))).Error;
+    }
+
     private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteAsync(TopicPartition partition, long offset, Timeouts timeouts)
     {
         var (error, lowWatermark) = Validate(partition, out var replica);

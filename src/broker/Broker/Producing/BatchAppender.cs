@@ -14,7 +14,11 @@ using Milena.Storage;
 namespace Milena.Broker.Producing;
 
 /// <summary>The records that a produce request has for one partition.</summary>
-internal readonly record struct ProducedBatch(RequestContext Context, ProduceRequest Request, Guid TopicId, ProduceRequest.PartitionProduceData Data);
+internal readonly record struct ProducedBatch(RequestContext Context, ProduceRequest Request, Guid TopicId, ProduceRequest.PartitionProduceData Data)
+{
+    /// <summary>True for a batch of <see cref="RestoreRecordsHandler"/>. Its keys were checked when they were first written.</summary>
+    public bool KeepsOffsets { get; init; }
+}
 
 /// <summary>The progress of one partition's append, from the request to the response.</summary>
 internal struct PartitionAppend(ProduceResponse.PartitionProduceResponse response)
@@ -164,22 +168,22 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             entry = verified;
         }
 
-        if (context.ApiVersion < ZstdVersion && hasHeader && header.Codec == CompressionCodec.Zstd)
+        if (context.ApiVersion < ZstdVersion && hasHeader && header.Codec == CompressionCodec.Zstd && !batch.KeepsOffsets)
         {
             return Reject(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
 
         var settings = leader.Log.Settings;
-        if (settings.KeyConditionalOnly)
+        if (settings.KeyConditionalOnly && !batch.KeepsOffsets)
         {
             return Reject(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
         }
 
-        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = batch.KeepsOffsets };
         var target = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
         var schemaCheck = _requirements.Of(target ?? leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
         IRecordCheck? check = target is not null ? new ScheduleCheck(broker, leader.TopicPartition, target, schemaCheck, header, rules)
-            : settings.KeyIndex ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck)
+            : settings.KeyIndex && !batch.KeepsOffsets ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck)
             : schemaCheck;
         var validation = BatchValidator.Validate(bytes.Span, check is null ? rules : rules with { RecordCheck = check });
         if (!validation.IsValid)
@@ -190,7 +194,10 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
         leader.Actor.Tell(
-            new ReplicaActor.Append(validation.Replacement?.Memory ?? bytes, request.Acks, completion, request.TimeoutMs, Entry: entry),
+            new ReplicaActor.Append(validation.Replacement?.Memory ?? bytes, request.Acks, completion, request.TimeoutMs, Entry: entry)
+            {
+                AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
+            },
             ActorRefs.NoSender);
         return Attempt.Done;
     }

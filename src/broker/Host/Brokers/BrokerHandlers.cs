@@ -56,6 +56,7 @@ internal static class BrokerHandlers
             new ReadReplicaHandler(context),
             new AppendToKeysHandler(context, schemas),
             new ReadKeyHandler(context),
+            new RestoreRecordsHandler(context, schemas),
             new ListOffsetsHandler(context),
             new OffsetForLeaderEpochHandler(context),
             new CreateTopicsHandler(context),

@@ -70,7 +70,7 @@ internal sealed class LeaderAppends(
     }
 
     private bool MayShareWrite(Append append) =>
-        append.Origin == AppendOrigin.Client && CheckRole(append) == ErrorCode.None
+        append.Origin == AppendOrigin.Client && append.AtOffset is null && CheckRole(append) == ErrorCode.None
         && !sequenceGapGrace.CoversUnknownProducer(append.Batch.Span, replica.Log) && CheckDiskSpace(append) is null;
 
     private void Write(AppendRun run, Queue<(Append Append, AppendResult Result)> added)
@@ -110,6 +110,10 @@ internal sealed class LeaderAppends(
             sequenceGapGrace.Start();
             Reject(append, ErrorCode.KafkaStorageError, shortage);
             leader.HandOver();
+        }
+        else if (append.AtOffset is { } offset && offset != replica.Log.LogEndOffset && !replica.Log.HasAlready(append.Batch.Span))
+        {
+            Reject(append, ErrorCode.OffsetOutOfRange, $"The batch begins at offset {offset}, and the log ends at {replica.Log.LogEndOffset}.");
         }
         else if (!_keys.Holds(append))
         {

@@ -25,6 +25,7 @@ public sealed partial class AuthorizationTests
         FetchCompressed               Read Topic secret                                                   TopicAuthorizationFailed
         AppendToKeys                  Write Topic secret                                                  TopicAuthorizationFailed
         ReadKey                       Read Topic secret                                                   TopicAuthorizationFailed
+        RestoreRecords                AlterConfigs Topic secret, Write Topic secret                       TopicAuthorizationFailed
         ListOffsets                   Describe Topic secret                                               TopicAuthorizationFailed
         Metadata                      Describe Topic secret                                               TopicAuthorizationFailed
         OffsetCommit                  Read Group group, Read Topic open                                   GroupAuthorizationFailed

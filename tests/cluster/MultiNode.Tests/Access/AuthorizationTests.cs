@@ -27,6 +27,7 @@ public sealed partial class AuthorizationTests : IDisposable
         FetchCompressed: Read Topic
         AppendToKeys: Write Topic
         ReadKey: Read Topic
+        RestoreRecords: AlterConfigs Topic, Write Topic
         ListOffsets: Describe Topic
         Metadata: Describe Topic, Create Cluster, Create Topic, Describe Cluster
         OffsetCommit: Read Group, Read Topic
@@ -117,6 +118,7 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.AppendToKeys, 0,
             new AppendToKeysRequest { Appends = [new() { TopicId = LoneBroker.IdOf(Secret), Records = new Records(Batches.Plain()) }] }),
         (ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = LoneBroker.IdOf(Secret) }),
+        (ApiKey.RestoreRecords, 0, new RestoreRecordsRequest { TopicId = LoneBroker.IdOf(Secret) }),
         (ApiKey.ListOffsets, 9,
             new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }] }),
         (ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Secret }] }),

@@ -43,6 +43,33 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
     }
 
     [Theory]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.Write)]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.AlterConfigs)]
+    [InlineData(ErrorCode.None, AclOperation.Write, AclOperation.AlterConfigs)]
+    public async Task Restoring_records_needs_the_rights_to_write_and_to_change_settings(ErrorCode expected, params AclOperation[] rights)
+    {
+        await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
+        var name = $"restored-{string.Join('-', rights)}";
+        var topic = await client.Admin.CreateTopicAsync(name, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await Cluster.WhenLeadersServeAsync(1, name);
+        (await client.Admin.CreateAclsAsync([.. rights.Select(right => new AclRule(AclResourceType.Topic, name, "User:ANONYMOUS", right))]))
+            .ThrowIfFailed();
+        await Cluster.WhenMetadataIsAppliedAsync();
+        using var batch = new RecordBatchBuilder();
+        batch.Skip(5).Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), [1], [1]);
+
+        var response = Cluster.Ask<RestoreRecordsResponse>(1, ApiKey.RestoreRecords, 0, new RestoreRecordsRequest
+        {
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            TopicId = topic.Id,
+            Records = new Records(batch.Build()),
+        });
+
+        Assert.Equal(expected, response.ErrorCode);
+        Assert.Equal(expected == ErrorCode.None ? 6 : 0, Cluster[1].Replicas.Find(new TopicPartition(name, 0))!.Log.LogEndOffset);
+    }
+
+    [Theory]
     [InlineData(QuotaKeys.ProducerByteRate, true, false)]
     [InlineData(QuotaKeys.ConsumerByteRate, false, true)]
     public async Task Appends_count_as_produced_bytes_and_reads_as_consumed_bytes(string quota, bool isAppendThrottled, bool isReadThrottled)

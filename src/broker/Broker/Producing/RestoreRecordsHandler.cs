@@ -1,0 +1,77 @@
+using Milena.Broker.Handlers;
+using Milena.Broker.Keys;
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Replication;
+using Milena.Security;
+
+namespace Milena.Broker.Producing;
+
+/// <summary>Appends a batch at the offsets that it had in another log, so that keys keep their versions. The API is Milena's own.</summary>
+/// <remarks>
+/// The batch must begin at the log end offset, and is then stored and replicated like a produced one: its producer id makes a retry harmless.
+/// A topic that takes only conditional appends takes it too, and the log start offset can move. So the client needs AlterConfigs besides Write,
+/// with which it could turn that setting off, and have records deleted.
+/// </remarks>
+/// <param name="schemas">Null for a broker without a schema registry.</param>
+public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? schemas = null) : ApiHandler<RestoreRecordsRequest>(
+    ApiKey.RestoreRecords, new(0, 0), [new(Operation.AlterConfigs, ResourceType.Topic), new(Operation.Write, ResourceType.Topic)])
+{
+    private readonly BatchAppender _appender = new(broker, schemas, transactions: null);
+    private readonly DeleteRecordsHandler _deletions = new(broker);
+
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RestoreRecordsRequest request)
+    {
+        var (error, message) = await RestoreAsync(context, request);
+        return new RestoreRecordsResponse { ErrorCode = error, ErrorMessage = message };
+    }
+
+    private async Task<(ErrorCode Error, string? Message)> RestoreAsync(RequestContext context, RestoreRecordsRequest request)
+    {
+        if (KeyTopics.FindLeader(broker, context, Operation.AlterConfigs, request.TopicId, request.PartitionIndex, out var failure) is not { } leader)
+        {
+            return (failure.Error, failure.Message);
+        }
+
+        var topic = leader.TopicPartition.Topic;
+        var error = TopicNames.IsInternal(topic) ? ErrorCode.InvalidTopicException : context.Check(Operation.Write, Resource.Topic(topic));
+        if (error != ErrorCode.None)
+        {
+            return (error, null);
+        }
+
+        if (ReadOnlyTopics.Reason(broker.Image, request.TopicId) is { } reason)
+        {
+            return (ReadOnlyTopics.Error, reason);
+        }
+
+        if (request.LogStartOffset > 0)
+        {
+            error = await _deletions.MoveStartAsync(leader, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
+        }
+
+        return error != ErrorCode.None || request.Records.IsEmpty ? (error, null) : await AppendAsync(context, request, leader);
+    }
+
+    private async Task<(ErrorCode Error, string? Message)> AppendAsync(RequestContext context, RestoreRecordsRequest request, Replica leader)
+    {
+        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
+        var records = request.Records.Memory.ToArray();
+        if (RecordBatchHeader.TryRead(records, out var header) != ErrorCode.None)
+        {
+            return (ErrorCode.CorruptMessage, "The records do not begin with a batch.");
+        }
+
+        var produce = new ProduceRequest { Acks = -1, TimeoutMs = request.TimeoutMs };
+        var data = new ProduceRequest.PartitionProduceData { Index = request.PartitionIndex, Records = new Records(records) };
+        var append = new PartitionAppend(new());
+        _appender.Append(new ProducedBatch(context, produce, request.TopicId, data) { KeepsOffsets = true }, ref append);
+        append = append.Queued is { } queued ? await queued : append;
+        var outcome = append.Outcome is { } pending ? await pending : AppendOutcome.Failed(append.Response.ErrorCode, append.Response.ErrorMessage);
+        broker.Replicas.Traffic.Produced(leader.TopicPartition.Topic, outcome.Error == ErrorCode.None, append.RecordCount, append.Bytes);
+        return outcome.Error == ErrorCode.None && outcome.BaseOffset != header.BaseOffset
+            ? (ErrorCode.OffsetOutOfRange, $"The batch has the producer id and sequence of the one at offset {outcome.BaseOffset}.")
+            : (outcome.Error, outcome.Message);
+    }
+}
