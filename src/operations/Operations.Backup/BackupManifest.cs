@@ -110,6 +110,9 @@ public sealed record BackupPartition(
     IReadOnlyDictionary<string, BackupOffset> Groups,
     IReadOnlyDictionary<string, long>? ShareGroups = null)
 {
+    /// <summary>The log start offset at the last run. The files may have earlier records. Older backups have none.</summary>
+    public long? Start { get; init; }
+
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
         Groups.Select(group => new GroupPlace(group.Key, false, group.Value.Offset, group.Value.Note))

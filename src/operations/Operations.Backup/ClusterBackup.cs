@@ -76,12 +76,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
                 foreach (var (stretch, files) in copied)
                 {
-                    partitions.Add(
-                        new BackupPartition(
-                            stretch.End,
-                            [.. stretch.Files, .. files.Select(file => file with { Copy = stretch.Copy })],
-                            stretch.Groups,
-                            stretch.ShareGroups));
+                    BackupFile[] all = [.. stretch.Files, .. files.Select(file => file with { Copy = stretch.Copy })];
+                    partitions.Add(new BackupPartition(stretch.End, all, stretch.Groups, stretch.ShareGroups) { Start = stretch.Start });
                     (done, records) = (done + stretch.End - stretch.From, records + files.Sum(file => file.Records));
                 }
             }
@@ -257,7 +253,10 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             stretches.Add(
                 new Stretch(
                     topic, own, partition.Partition, Math.Min(Math.Max(start, copied?.End ?? 0), end), end, copied?.Files ?? [],
-                    store.NumberOf(copies), isFromStart, offsets, shares));
+                    store.NumberOf(copies), isFromStart, offsets, shares)
+                {
+                    Start = Math.Min(start, end),
+                });
         }
 
         missing.AddRange(missed.GroupBy(partition => partition.Topic).Select(topic =>
@@ -460,6 +459,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 {
                     missing.Add(damage!);
                     _skippedOffsets += raw.DeletedOffsets;
+                    var deletedFrom = stretches.First(stretch => stretch.Partition == record.Partition);
+                    deletedFrom.Start = Math.Min(record.Offset + raw.DeletedOffsets, deletedFrom.End);
                     continue;
                 }
 
@@ -536,7 +537,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         int Copy,
         bool IsFromStart,
         IReadOnlyDictionary<string, BackupOffset> Groups,
-        IReadOnlyDictionary<string, long> ShareGroups);
+        IReadOnlyDictionary<string, long> ShareGroups)
+    {
+        /// <summary>The partition's log start offset. It rises if records are deleted before they are read.</summary>
+        public long Start { get; set; }
+    }
 }
 
 /// <param name="Topics">How many topics the run has read.</param>

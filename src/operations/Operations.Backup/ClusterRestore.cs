@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Milena.Client;
 using Milena.Model;
@@ -13,7 +14,11 @@ namespace Milena.Operations.Backup;
 /// <param name="TopicsOnly">Whether access rules, quotas and the settings of brokers and groups are left out.</param>
 /// <param name="CheckOnly">Whether to only check the files and the cluster, and change nothing.</param>
 public sealed record RestoreOptions(
-    Func<string, bool> IsWanted, IReadOnlyDictionary<string, string> Settings, bool Append = false, bool TopicsOnly = false, bool CheckOnly = false);
+    Func<string, bool> IsWanted, IReadOnlyDictionary<string, string> Settings, bool Append = false, bool TopicsOnly = false, bool CheckOnly = false)
+{
+    /// <summary>Whether topics with a key index also get the records that the cluster had deleted. Their keys then have earlier versions.</summary>
+    public bool IncludeDeleted { get; init; }
+}
 
 /// <param name="Notes">Sentences on what could not be restored as it was.</param>
 public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOnlyList<string> Notes);
@@ -21,7 +26,7 @@ public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOn
 /// <summary>Writes what <see cref="ClusterBackup"/> has copied into a cluster.</summary>
 /// <remarks>
 /// Records get new offsets, because a cluster assigns them itself, without gaps. Group offsets are translated, so that each group
-/// continues at the same record.
+/// continues at the same record. Only topics with a key index keep their offsets: see <see cref="KeyTopicRestore"/>.
 /// </remarks>
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
@@ -37,8 +42,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             "message.timestamp.after.max.ms",
             "message.timestamp.difference.max.ms",
             "confluent.key.schema.validation",
-            "confluent.value.schema.validation",
-            KeyIndexes.ConditionalOnlySetting
+            "confluent.value.schema.validation"
         ];
 
     /// <summary>
@@ -48,7 +52,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
 
     private const string TimestampType = "message.timestamp.type";
-    private const string TombstoneRetention = "delete.retention.ms";
     private const string LargestBatch = "max.message.bytes";
 
     /// <summary>Partitions are written in parallel, because each often waits for the cluster.</summary>
@@ -90,14 +93,16 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             Written(file.File.Bytes);
         }).ConfigureAwait(false);
 
-        var existing = await FindExistingAsync(topics, options.Append, cancellation).ConfigureAwait(false);
-        var brokers = (await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count;
         var notes = new List<string>();
+        var keyTopics = new KeyTopicRestore(client, options, notes);
+        var existing = await FindExistingAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
+        var brokers = (await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count;
         var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
             .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
         (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         var groups = new GroupRestore(_admin, notes);
         var restored = 0;
+        var records = topics.Sum(topic => topic.Partitions.Sum(partition => partition.Records));
         if (options.CheckOnly)
         {
             await groups.WarnOfMembersAsync(topics, cancellation).ConfigureAwait(false);
@@ -112,9 +117,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
             // Kafka before 3.6 does not know these limits.
             var hasLimits = (await _admin.CreateTopicsAsync(
-                created.Values.Select(topic => Receiving(topic, AnyTime)), validateOnly: true, cancellation).ConfigureAwait(false)).Errors.Count == 0;
+                created.Values.Select(topic => Receiving(topic, AnyTime, keyTopics)), validateOnly: true, cancellation).ConfigureAwait(false))
+                .Errors.Count == 0;
             var limits = hasLimits ? AnyTime : [];
-            (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, limits)), cancellation: cancellation)
+            (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, limits, keyTopics)), cancellation: cancellation)
                 .ConfigureAwait(false)).ThrowIfFailed();
             await using var producer = client.CreateProducer(Producing);
             var partitions = topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
@@ -122,10 +128,20 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 partitions, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation },
                 async (partition, stop) =>
             {
-                var end = existing.TryGetValue(partition.topic.Name, out var ends) ? ends[partition.partition].Offset ?? 0 : 0;
-                await WriteAsync(producer, partition.topic, partition.partition, end, groups, Written, stop).ConfigureAwait(false);
+                var (topic, number) = partition;
+                var end = existing.TryGetValue(topic.Name, out var ends) ? ends[number].Offset ?? 0 : 0;
+                var batches = ReadAsync(topic, number, Written, stop);
+                if (keyTopics.KeepsOffsets(topic.Name))
+                {
+                    var leftOut = await keyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                    Interlocked.Add(ref records, -leftOut);
+                }
+                else
+                {
+                    await WriteAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                }
             }).ConfigureAwait(false);
-            var settled = created.Values.ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits));
+            var settled = created.Values.ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, keyTopics));
             (await _admin.AlterConfigsAsync(settled, cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
             restored = await groups.CommitAsync(cancellation).ConfigureAwait(false);
             if (!options.TopicsOnly)
@@ -139,7 +155,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             notes.AddRange(manifest.Missing);
         }
 
-        return new RestoreResult(topics.Count, topics.Sum(topic => topic.Partitions.Sum(partition => partition.Records)), restored, notes);
+        return new RestoreResult(topics.Count, records, restored, notes);
 
         void Written(long bytes)
         {
@@ -188,9 +204,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         BackupTopic.NameOf(topic.Name, partition, file.First, file.Copy);
 
     /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
+    /// <param name="keyTopics">Plans each topic, existing or not.</param>
     /// <exception cref="BackupException">One of them cannot take the records of the backup.</exception>
     private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> FindExistingAsync(
-        List<BackupTopic> topics, bool append, CancellationToken cancellation)
+        List<BackupTopic> topics, bool append, KeyTopicRestore keyTopics, CancellationToken cancellation)
     {
         var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
         names.IntersectWith(topics.Select(topic => topic.Name));
@@ -213,6 +230,12 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             }
         }
 
+        foreach (var topic in topics)
+        {
+            await keyTopics.PlanAsync(topic, existing.GetValueOrDefault(topic.Name), filled.Contains(topic.Name), cancellation)
+                .ConfigureAwait(false);
+        }
+
         return append || filled.Count == 0
             ? existing
             : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
@@ -233,85 +256,90 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>The topic with temporary settings that accept all records of the backup and keep their timestamps.</summary>
-    private static NewTopic Receiving(NewTopic topic, KeyValuePair<string, string>[] limits) =>
+    private static NewTopic Receiving(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics) =>
         topic with
         {
-            Configs = topic.Configs!.Where(setting => !IsSetLast(topic, setting.Key))
+            Configs = topic.Configs!.Where(setting => !IsSetLast(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
                 .Concat(limits)
                 .Concat(Pausing(topic))
-                .Concat(KeepingTombstones(topic))
                 .Append(new(TimestampType, "CreateTime"))
                 .Append(new(LargestBatch, $"{Producing.MaxRequestBytes}"))
                 .ToDictionary()
         };
 
-    /// <summary>A topic with one partition may have got its key index after records that the index refuses. Others have it from the start.</summary>
-    private static bool IsSetLast(NewTopic topic, string setting) =>
-        SetLast.Contains(setting) || (setting is KeyIndexes.Setting or TombstoneRetention && GetsIndexLast(topic));
-
-    private static bool GetsIndexLast(NewTopic topic) => topic.Partitions == 1 && topic.Configs!.ContainsKey(KeyIndexes.Setting);
-
-    /// <summary>Without its index, a topic would lose the tombstones that hold the versions of deleted keys.</summary>
-    private static KeyValuePair<string, string>[] KeepingTombstones(NewTopic topic) =>
-        GetsIndexLast(topic) ? [new(TombstoneRetention, $"{(long)TimeSpan.FromDays(30).TotalMilliseconds}")] : [];
+    /// <summary>Only a producer is refused by a topic that takes conditional appends alone.</summary>
+    private static bool IsSetLast(string setting, bool keepsOffsets) =>
+        SetLast.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
 
     /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
     /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
     private static KeyValuePair<string, string>[] Pausing(NewTopic topic) =>
         topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
-    private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits)
+    private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics)
     {
-        var changes = topic.Configs!.Where(setting => IsSetLast(topic, setting.Key))
+        var changes = topic.Configs!.Where(setting => IsSetLast(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
             .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
             .ToList();
         return
         [
             .. changes,
-            .. limits.Concat(Pausing(topic)).Concat(KeepingTombstones(topic)).Select(limit => limit.Key)
+            .. limits.Concat(Pausing(topic)).Select(limit => limit.Key)
                 .Concat([TimestampType, LargestBatch])
                 .Where(name => !topic.Configs!.ContainsKey(name))
                 .Select(ConfigChange.Reset)
         ];
     }
 
-    /// <summary>Writes the records of a partition.</summary>
-    /// <param name="end">Where the partition ends now.</param>
-    /// <param name="groups">Gets the new offsets.</param>
-    private async Task WriteAsync(
-        Producer producer, BackupTopic topic, int number, long end, GroupRestore groups, Action<long> written, CancellationToken cancellation)
+    /// <summary>The records of a partition, batch by batch.</summary>
+    /// <param name="done">Gets the size of each file after its last batch.</param>
+    private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadAsync(
+        BackupTopic topic, int number, Action<long> done, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var partition = topic.Partitions[number];
-        var waiting = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
-        var found = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
-        var (left, last) = (partition.Records, default(Task<RecordPosition>));
-        foreach (var file in partition.Files)
+        foreach (var file in topic.Partitions[number].Files)
         {
             var name = NameOf(topic, number, file);
             await using var stream = store.OpenRead(name, file.Bytes);
             await foreach (var batch in LogFile.ReadAsync(stream, () => file.Bytes, cancellation).ConfigureAwait(false))
             {
-                foreach (var record in batch.Problem is null
+                yield return batch.Problem is null
                     ? LogFile.RecordsOf(batch, topic.Name, number)
-                    : throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}"))
-                {
-                    left--;
-                    if (left > 0 && !(waiting.TryPeek(out var next) && next.Offset <= record.Offset))
-                    {
-                        await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
-                            .ConfigureAwait(false);
-                        continue;
-                    }
-
-                    last = producer.SendAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).AsTask();
-                    while (waiting.TryPeek(out next) && next.Offset <= record.Offset)
-                    {
-                        found.Add((waiting.Dequeue(), last));
-                    }
-                }
+                    : throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
             }
 
-            written(file.Bytes);
+            done(file.Bytes);
+        }
+    }
+
+    /// <summary>Produces the records of a partition.</summary>
+    /// <param name="end">Where the partition ends now.</param>
+    /// <param name="groups">Gets the new offsets.</param>
+    private static async Task WriteAsync(
+        Producer producer, BackupTopic topic, int number, long end, IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
+        GroupRestore groups, CancellationToken cancellation)
+    {
+        var partition = topic.Partitions[number];
+        var waiting = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
+        var found = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
+        var (left, last) = (partition.Records, default(Task<RecordPosition>));
+        await foreach (var records in batches.WithCancellation(cancellation).ConfigureAwait(false))
+        {
+            foreach (var record in records)
+            {
+                left--;
+                if (left > 0 && !(waiting.TryPeek(out var next) && next.Offset <= record.Offset))
+                {
+                    await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
+                        .ConfigureAwait(false);
+                    continue;
+                }
+
+                last = producer.SendAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).AsTask();
+                while (waiting.TryPeek(out next) && next.Offset <= record.Offset)
+                {
+                    found.Add((waiting.Dequeue(), last));
+                }
+            }
         }
 
         await producer.FlushAsync(cancellation).ConfigureAwait(false);

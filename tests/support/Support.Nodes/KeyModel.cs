@@ -80,27 +80,6 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         Expect("the version and number of records of a key without any", [KeyVersion.None, 0], [absent.Version, absent.Records.Count]);
     }
 
-    /// <summary>Takes the offsets from a consumer of a copy that has the same records at other offsets.</summary>
-    public async Task AdoptOffsetsAsync(MilenaClient client)
-    {
-        await using var consumer = client.CreateConsumer<string, string>([topic], group: null);
-        var consumed = new List<ConsumedRecord<string, string>>();
-        while (consumed.Count < _keys.Values.Sum(entries => entries.Count))
-        {
-            consumed.AddRange(await consumer.NextBatchAsync(Wait.Token()));
-        }
-
-        foreach (var (key, entries) in _keys)
-        {
-            var records = consumed.FindAll(record => record.Key == key);
-            var moved = entries.Zip(records, (entry, record) => entry with { Offset = record.Offset }).ToList();
-            Expect($"the number of consumed records of {key}", [entries.Count], [records.Count]);
-            Expect($"the consumed records of {key}", moved.Select(Text), records.Select(Text));
-            entries.Clear();
-            entries.AddRange(moved);
-        }
-    }
-
     private async Task AppendAsync(MilenaClient client, string key)
     {
         var id = $"append-{seed}-{_time.ToUnixTimeSeconds()}";

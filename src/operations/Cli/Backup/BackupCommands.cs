@@ -45,6 +45,10 @@ internal static class BackupCommands
         var topics = Pattern();
         var settings = Options.Set("a setting of all topics that are created, in place of the one in the backup");
         var append = new Option<bool>("--append") { Description = "also into topics that have records already, behind these" };
+        var includeDeleted = new Option<bool>("--include-deleted")
+        {
+            Description = "in topics with a key index, also records that the cluster had deleted; their keys get earlier versions"
+        };
         var dryRun = Options.DryRun();
         var command = new ClusterCommand("restore", "write a backup into a cluster", session => DoAsync(async () =>
         {
@@ -54,7 +58,10 @@ internal static class BackupCommands
                 Options.Assignments(session.Get(settings)!),
                 session.Get(append),
                 TopicsOnly: session.Has(topics),
-                CheckOnly: session.Get(dryRun));
+                CheckOnly: session.Get(dryRun))
+            {
+                IncludeDeleted = session.Get(includeDeleted),
+            };
             using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
             var result = await new ClusterRestore(session.Client, store).RunAsync(options, progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
@@ -71,7 +78,7 @@ internal static class BackupCommands
             Write(session, result.Notes);
         }),
             "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: "
-                + "keep them with --set retention.ms=-1.") { topics, settings, append, dryRun };
+                + "keep them with --set retention.ms=-1.") { topics, settings, append, includeDeleted, dryRun };
         source.AddTo(command);
         return command;
     }

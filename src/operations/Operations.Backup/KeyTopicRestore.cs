@@ -1,0 +1,108 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Operations.Backup;
+
+/// <summary>The topics of a restore that have a key index in the backup and in the cluster. They keep their offsets, which are versions.</summary>
+/// <param name="notes">Receives a sentence for each topic that loses its versions, or records.</param>
+internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions options, List<string> notes)
+{
+    /// <summary>A read by key decompresses the whole batch of each record, so batches are smaller than for other topics.</summary>
+    private const int BatchBytes = 128 << 10;
+
+    private const string LargestBatch = "max.message.bytes";
+
+    /// <summary>The size of the batches for each of these topics.</summary>
+    private readonly Dictionary<string, int> _batchBytes = [];
+
+    public bool KeepsOffsets(string topic) => _batchBytes.ContainsKey(topic);
+
+    /// <summary>Decides whether a topic of the backup keeps its offsets.</summary>
+    /// <param name="ends">Where its partitions end in the cluster; null if the restore creates it.</param>
+    /// <param name="hasRecords">Whether it has records in the cluster, which moving the log start offset would delete.</param>
+    /// <exception cref="BackupException">It has to keep them, and cannot.</exception>
+    public async Task PlanAsync(BackupTopic topic, IReadOnlyDictionary<int, FoundOffset>? ends, bool hasRecords, CancellationToken cancellation)
+    {
+        if (!IsTrue(topic.Settings.GetValueOrDefault(KeyIndexes.Setting)))
+        {
+            return;
+        }
+
+        var settings = ends is null
+            ? null
+            : await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false);
+        var index = settings is null
+            ? options.Settings.GetValueOrDefault(KeyIndexes.Setting, "true")
+            : settings.GetValueOrDefault(KeyIndexes.Setting)?.Value;
+        if (!IsTrue(index))
+        {
+            notes.Add($"The topic '{topic.Name}' has no key index here, so its records get new offsets. Discard stored versions of its keys.");
+            return;
+        }
+
+        if (ends is not null && (FindConflict(topic, ends) ?? (hasRecords ? "it has records already" : null)) is { } conflict)
+        {
+            throw new BackupException(
+                $"The topic '{topic.Name}' has a key index, so its records must keep their partitions and offsets, but {conflict}. "
+                    + "Nothing was changed. Delete the topic, and restore again.");
+        }
+
+        _batchBytes[topic.Name] =
+            settings is null ? BatchBytes : Math.Min(BatchBytes, int.Parse(settings[LargestBatch].Value!, CultureInfo.InvariantCulture));
+        if (topic.Partitions.Any(partition => partition.Files.Any(file => file.First < StartOf(partition))))
+        {
+            notes.Add(
+                $"Records that the cluster had deleted from the topic '{topic.Name}' are left out, so that its keys keep their versions. "
+                    + "--include-deleted restores them too.");
+        }
+    }
+
+    /// <summary>Writes a partition, with its log start offset and its end offset.</summary>
+    /// <param name="end">Where the partition ends now.</param>
+    /// <param name="batches">All records of the partition's files.</param>
+    /// <returns>How many records were left out.</returns>
+    public async Task<long> WriteAsync(
+        BackupTopic topic, int number, long end, IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches, GroupRestore groups,
+        CancellationToken cancellation)
+    {
+        var partition = topic.Partitions[number];
+        var name = new TopicPartition(topic.Name, number);
+        var start = StartOf(partition);
+        var deleted = 0L;
+        using var writer = new OffsetKeepingWriter(client, name, end, _batchBytes[topic.Name]);
+        await writer.StartAtAsync(start, cancellation).ConfigureAwait(false);
+        await foreach (var records in batches.WithCancellation(cancellation).ConfigureAwait(false))
+        {
+            deleted += records.RemoveAll(record => record.Offset < start);
+            foreach (var record in records)
+            {
+                await writer.AddAsync(record, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        await writer.SkipToAsync(partition.End, cancellation).ConfigureAwait(false);
+        foreach (var group in partition.Places)
+        {
+            groups.Add(group, name, Math.Max(group.Offset, start));
+        }
+
+        return deleted;
+    }
+
+    private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
+
+    /// <summary>The log start offset to restore. The offset before it is the version of all keys without records.</summary>
+    private long StartOf(BackupPartition partition)
+    {
+        var first = partition.Files is [var file, ..] ? file.First : partition.Start ?? partition.End;
+        return options.IncludeDeleted ? first : partition.Start ?? first;
+    }
+
+    private string? FindConflict(BackupTopic topic, IReadOnlyDictionary<int, FoundOffset> ends) =>
+        ends.Count != topic.Partitions.Count
+            ? $"it has {ends.Count} partitions, and {topic.Partitions.Count} in the backup"
+            : ends.Where(end => end.Value.Offset > StartOf(topic.Partitions[end.Key]))
+                .Select(end => $"its partition {end.Key} already ends at offset {end.Value.Offset}")
+                .FirstOrDefault();
+}

@@ -1,0 +1,180 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Records;
+using Milena.Protocol;
+
+namespace Milena.Operations.Backup;
+
+/// <summary>Writes records into a partition with a key index, each at the offset that it has in the backup.</summary>
+/// <remarks>
+/// Each batch begins where the last one has ended, and covers the offsets without records, as after compaction. The leader rejects a batch that
+/// begins elsewhere, so a second writer ends the restore and shifts no record. Methods throw <see cref="ClientException"/>.
+/// </remarks>
+/// <param name="end">Where the partition ends now.</param>
+/// <param name="maxBatchBytes">The size of a batch before compression. A larger record gets a batch of its own.</param>
+internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition partition, long end, int maxBatchBytes) : IDisposable
+{
+    /// <summary>Share groups keep a state for each offset of a batch, so longer gaps go into batches without records.</summary>
+    private const int MaxOffsetsPerBatch = 1 << 16;
+
+    /// <summary>An upper bound for the lengths and deltas of one record or header.</summary>
+    private const int OverheadBytes = 32;
+
+    /// <summary>As long as a producer tries to deliver a record.</summary>
+    private static readonly TimeSpan RetryTimeout = new ProducerOptions().DeliveryTimeout;
+
+    private readonly ClusterLink _cluster = client.Cluster;
+    private RecordBatchBuilder? _batch;
+
+    /// <summary>The offset after the last one that was sent, or added to the batch.</summary>
+    private long _next = end;
+
+    /// <summary>The producer by which the leader recognizes a retry, and the offset of its sequence 0.</summary>
+    private (long Id, short Epoch, long FirstOffset)? _producer;
+
+    /// <summary>Makes the empty partition start at an offset, which is not below its end.</summary>
+    public async Task StartAtAsync(long offset, CancellationToken cancellation)
+    {
+        if (offset > _next)
+        {
+            await SkipToAsync(offset, cancellation).ConfigureAwait(false);
+            await SendAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation).ConfigureAwait(false);
+            // A leader may forget a producer with its batches, and would then wait for the first sequence.
+            _producer = null;
+        }
+    }
+
+    public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
+    {
+        var bytes = new RawRecord(record).Bytes + (OverheadBytes * (record.Headers.Count + 1L));
+        if (_batch is not null && (_batch.UncompressedBytes + bytes > maxBatchBytes || record.Offset - _batch.BaseOffset >= MaxOffsetsPerBatch))
+        {
+            await FlushAsync(cancellation).ConfigureAwait(false);
+        }
+
+        if (record.Offset - _next >= MaxOffsetsPerBatch)
+        {
+            await SkipToAsync(record.Offset, cancellation).ConfigureAwait(false);
+        }
+
+        if (_batch is null)
+        {
+            var (id, epoch, sequence) = await NextOfProducerAsync(cancellation).ConfigureAwait(false);
+            _batch = new RecordBatchBuilder
+            {
+                BaseOffset = _next,
+                Codec = CompressionCodec.Zstd,
+                ProducerId = id,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+            };
+        }
+
+        _batch.Skip((int)(record.Offset - _next)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
+        _next = record.Offset + 1;
+    }
+
+    /// <summary>Sends the remaining records, and makes the partition end at an offset.</summary>
+    public async Task SkipToAsync(long offset, CancellationToken cancellation)
+    {
+        await FlushAsync(cancellation).ConfigureAwait(false);
+        while (_next < offset)
+        {
+            const int none = RecordBatchHeader.None;
+            var offsets = (int)Math.Min(offset - _next, int.MaxValue);
+            var (id, epoch, sequence) = await NextOfProducerAsync(cancellation).ConfigureAwait(false);
+            var batch = new byte[RecordBatchHeader.Size];
+            new RecordBatchHeader(
+                _next, RecordBatchHeader.MinBatchLength, LeaderEpoch: none, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1, BaseTimestamp: none,
+                MaxTimestamp: none, id, epoch, sequence, RecordCount: 0).Write(batch);
+            RecordBatchHeader.SetCrc(batch);
+            await SendAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation).ConfigureAwait(false);
+            _next += offsets;
+        }
+    }
+
+    public void Dispose() => _batch?.Dispose();
+
+    private async Task FlushAsync(CancellationToken cancellation)
+    {
+        if (_batch is not null)
+        {
+            var bytes = _batch.Build();
+            _batch.Dispose();
+            _batch = null;
+            await SendAsync(new RestoreRecordsRequest { Records = new(bytes) }, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<(long Id, short Epoch, int Sequence)> NextOfProducerAsync(CancellationToken cancellation)
+    {
+        if (_producer is null)
+        {
+            await RetryAsync(InitProducerAsync, cancellation).ConfigureAwait(false);
+        }
+
+        var (id, epoch, firstOffset) = _producer!.Value;
+        return (id, epoch, (int)((_next - firstOffset) & int.MaxValue));
+
+        async Task InitProducerAsync()
+        {
+            var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = int.MaxValue };
+            using var response = await _cluster.QueryAnyAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request, cancellation)
+                .ConfigureAwait(false);
+            ThrowIfFailed(response.Message.ErrorCode, "The cluster gives no producer id.");
+            _producer = (response.Message.ProducerId, response.Message.ProducerEpoch, _next);
+        }
+    }
+
+    private Task SendAsync(RestoreRecordsRequest request, CancellationToken cancellation) => RetryAsync(
+        async () =>
+        {
+            var topic = await _cluster.ExistingTopicAsync(partition.Topic, cancellation).ConfigureAwait(false);
+            var leader = partition.Partition < topic.Partitions.Length ? topic.Partitions[partition.Partition].Leader : -1;
+            ThrowIfFailed(leader < 0 ? ErrorCode.LeaderNotAvailable : ErrorCode.None, message: null);
+            request.TopicId = topic.Id;
+            request.PartitionIndex = partition.Partition;
+            request.TimeoutMs = (int)_cluster.Options.RequestTimeout.TotalMilliseconds;
+            using var response = await _cluster
+                .RequestAsync<RestoreRecordsResponse>(leader, ConnectionUse.Calls, ApiKey.RestoreRecords, request, cancellation)
+                .ConfigureAwait(false);
+            ThrowIfFailed(response.Message.ErrorCode, response.Message.ErrorMessage);
+        },
+        cancellation);
+
+    private async Task RetryAsync(Func<Task> send, CancellationToken cancellation)
+    {
+        var options = _cluster.Options;
+        var began = options.Time.GetTimestamp();
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                if (attempt > 1)
+                {
+                    await _cluster.RefreshAsync(cancellation).ConfigureAwait(false);
+                }
+
+                await send().ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (e is ClientException { IsRetriable: true } || Errors.IsLostConnection(e))
+            {
+                if (options.Time.GetElapsedTime(began) >= RetryTimeout)
+                {
+                    throw e as ClientException ?? new(ErrorCode.NetworkException, $"The leader of {partition} does not respond: {e.Message}", e);
+                }
+            }
+
+            await _cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private void ThrowIfFailed(ErrorCode error, string? message)
+    {
+        if (error != ErrorCode.None)
+        {
+            throw new ClientException(error, $"{partition} cannot be restored: {error}. {message}".TrimEnd());
+        }
+    }
+}
