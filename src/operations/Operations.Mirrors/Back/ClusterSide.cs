@@ -30,7 +30,7 @@ internal sealed class ClusterSide(
             .ToList();
         var settings = client.Admin.DescribeConfigsAsync(
             topics.Succeeded.Select(ConfigResource.Topic),
-            [CleanupPolicy, DeleteRetention, MaxMessageBytes, RetentionBytes, RetentionTime, TimestampType],
+            [CleanupPolicy, DeleteRetention, MaxMessageBytes, RetentionBytes, RetentionTime, TimestampType, KeyIndexes.ConditionalOnlySetting],
             cancellation: cancellation);
         var starts = client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), false, cancellation);
         var ends = client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), stableEnds, cancellation);
@@ -53,7 +53,11 @@ internal sealed class ClusterSide(
 
     public bool HasPolicy(string topic, string policy) => SettingOf(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
 
-    public PartitionLink LinkTo(TopicPartition partition, int lane) => new(client, topics[partition.Topic], partition.Partition, lane);
+    public PartitionLink LinkTo(TopicPartition partition, int lane) => new(client, topics[partition.Topic], partition.Partition, lane)
+    {
+        IsConditionalOnly = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic))
+            ?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",
+    };
 
     private long OffsetOf(Results<TopicPartition, FoundOffset> offsets, TopicPartition partition) =>
         partition.Partition >= PartitionsOf(partition.Topic) ? 0

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
@@ -27,6 +28,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     public int Lane => lane;
 
+    /// <summary>Whether the topic rejects producers. Batches are then sent as in a restore, with their offsets.</summary>
+    public bool IsConditionalOnly { get; init; }
+
     private int Leader => topic.Partitions[partition].Leader ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{Name} has no leader.");
 
     /// <summary>The next batches, from the one that covers an offset. Empty at and beyond the high watermark.</summary>
@@ -49,10 +53,11 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
         var newest = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
-        return [.. batches.Select(SendAsync)];
+        return [.. batches.Select(batch => IsConditionalOnly ? RestoreAsync(connection, batch, cancellation) : SendAsync(batch))];
 
         async Task<long> SendAsync(byte[] batch)
         {
+            RecordBatchHeader.SetBaseOffset(batch, 0);
             var request = new ProduceRequest
             {
                 TransactionalId = transactionalId,
@@ -68,6 +73,26 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 ? result.BaseOffset
                 : throw new ClientException(result.ErrorCode, $"The source rejects a batch: {result.ErrorCode}. {result.ErrorMessage}".TrimEnd());
         }
+    }
+
+    private async Task<long> RestoreAsync(IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
+    {
+        var timeout = Cluster.Options.RequestTimeout;
+        var request = new RestoreRecordsRequest
+        {
+            TimeoutMs = (int)timeout.TotalMilliseconds,
+            TopicId = topic.Id,
+            PartitionIndex = partition,
+            Records = new(batch),
+        };
+        using var response = await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
+        var error = response.Message.ErrorCode;
+        var reason = error == ErrorCode.TopicAuthorizationFailed
+            ? $"Its topic has {KeyIndexes.ConditionalOnlySetting}=true, so the mirror's user needs AlterConfigs on it, besides Write."
+            : response.Message.ErrorMessage;
+        return error == ErrorCode.None && RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
+            ? header.BaseOffset
+            : throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
     }
 
     private async Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)

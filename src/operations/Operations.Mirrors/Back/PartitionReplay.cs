@@ -126,6 +126,12 @@ internal sealed class PartitionReplay(
             throw new MirrorRejectedException($"{source.Name}: the source's log ends at offset {tail.Next}, in the middle of a batch of ours.");
         }
 
+        if (first.IsTransactional && source.IsConditionalOnly)
+        {
+            throw new MirrorRejectedException(
+                $"{source.Name}: offset {first.BaseOffset} is in a transaction. Set {KeyIndexes.ConditionalOnlySetting}=false at the source.");
+        }
+
         var known = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
         if ((known ?? await FreeWriterAsync(commits, cancellation)) is not { } writer)
         {
@@ -172,7 +178,7 @@ internal sealed class PartitionReplay(
 
     private static byte[] Stamped((RecordBatchHeader Header, byte[] Bytes) batch)
     {
-        (batch.Header with { BaseOffset = 0, LeaderEpoch = RecordBatchHeader.None }).Write(batch.Bytes);
+        (batch.Header with { LeaderEpoch = RecordBatchHeader.None }).Write(batch.Bytes);
         RecordBatchHeader.SetCrc(batch.Bytes);
         return batch.Bytes;
     }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors;
 using Milena.Operations.Tests.Cli;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -45,18 +46,30 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public async Task A_restored_topic_has_all_keys_with_its_new_offsets_as_versions(int seed, bool isConditionalOnly)
+    public async Task A_failback_returns_the_versions_to_the_source(int seed, bool isConditionalOnly)
+    {
+        var name = $"keys-returned-{seed}";
+        var model = new KeyModel(name, seed, isConditionalOnly);
+        await Source.Admin.CreateTopicAsync(name, Partitions, configs: model.Settings);
+        await model.WriteAsync(Source);
+        await clusters.StartAsync(name, name);
+        await clusters.SwitchAsync(name, name);
+        await model.WriteAsync(Own);
+
+        await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
+
+        await model.CheckAsync(Source);
+        await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task A_restored_topic_serves_the_versions_of_its_source_and_takes_appends(int seed, bool isConditionalOnly)
     {
         var name = $"keys-restored-{seed}";
         var model = new KeyModel(name, seed, isConditionalOnly);
         await Source.Admin.CreateTopicAsync(name, Partitions, configs: model.Settings);
-        // Deleted records make the offsets of the copy differ.
-        await new KeyModel(name, -seed, isConditionalOnly).WriteAsync(Source);
-        for (var partition = 0; partition < Partitions; partition++)
-        {
-            await Source.Admin.DeleteRecordsAsync(new TopicPartition(name, partition), before: null);
-        }
-
         await model.WriteAsync(Source);
         var folder = Directory.CreateTempSubdirectory("milena-key-backup-");
         try
@@ -75,7 +88,6 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         await clusters.Own.WaitForMetadataAsync(Wait.Token());
         var settings = await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(name));
         Assert.All(model.Settings, setting => Assert.Equal(setting.Value, settings[setting.Key].Value));
-        await model.AdoptOffsetsAsync(Own);
         await model.CheckAsync(Own);
         await model.WriteAsync(Own);
         await model.CheckAsync(Own);

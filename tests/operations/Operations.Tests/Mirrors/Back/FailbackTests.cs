@@ -146,6 +146,36 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_source_that_takes_only_conditional_appends_gets_no_transaction_until_that_is_changed()
+    {
+        const string Name = "back-conditional";
+        await SwitchAsync(Name);
+        await SetAsync("true");
+        await using var producer = Own.CreateProducer(new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await Backlogs.SendAsync(producer, Name, "committed");
+        await transaction.CommitAsync();
+
+        Assert.Contains($"{KeyIndexes.ConditionalOnlySetting}=false", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
+
+        await SetAsync("false");
+        await Backlogs.EndAsync(Own, Name);
+        await FinishAsync(Name);
+        await Backlogs.AssertSameAsync(Own, Source, Name);
+
+        async Task SetAsync(string isConditionalOnly)
+        {
+            await Source.Admin.AlterConfigsAsync(
+                ConfigResource.Topic(Name),
+                [ConfigChange.Set(KeyIndexes.Setting, "true"), ConfigChange.Set(KeyIndexes.ConditionalOnlySetting, isConditionalOnly)]);
+            // A replica gets its settings just after the metadata.
+            var log = clusters.Source.RunningNodes().Single().Replicas.Find(new TopicPartition(Name, 0))!.Log;
+            await Wait.UntilAsync(() => log.Settings.KeyConditionalOnly == bool.Parse(isConditionalOnly), () => "the replica has the setting");
+        }
+    }
+
+    [Fact]
     public async Task Status_says_when_retention_will_close_the_way_and_deleted_records_close_it()
     {
         const string Name = "back-deleted";
