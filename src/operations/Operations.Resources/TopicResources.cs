@@ -48,10 +48,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
             if (difference.Changes.Count > 0)
             {
                 altered[owner] = difference.Changes;
+                var indexLoss = await KeyIndexLoss.FindAsync(admin, owner, difference.Changes, cancellation);
                 plan.Add(
                     new(ChangeAction.Update, Kind, topic.Name, difference.Details, stop => admin.AlterConfigsAsync(owner, difference.Changes, stop))
                     {
-                        Loss = difference.Loss,
+                        Loss = indexLoss is null ? difference.Loss : $"{indexLoss} {difference.Loss}".TrimEnd(),
                     });
             }
 

@@ -3,6 +3,7 @@ using System.CommandLine.Completions;
 using System.Resources;
 using Milena.Cli.Tables;
 using Milena.Client;
+using Milena.Operations.Topics;
 
 namespace Milena.Cli.Configs;
 
@@ -14,6 +15,17 @@ internal static class ConfigCommands
     private static readonly ResourceManager Meanings = new("SettingTexts", typeof(ConfigCommands).Assembly);
 
     public static Command Create() => new("config") { Describe(), Set(), Reset() };
+
+    /// <summary>Changes settings, after asking the user if that cannot be undone.</summary>
+    public static async Task AlterAsync(Session session, ConfigResource resource, ConfigChange[] changes, Option<bool> yes)
+    {
+        if (await KeyIndexLoss.FindAsync(session.Admin, resource, changes).ConfigureAwait(false) is { } loss)
+        {
+            session.Confirm(yes, loss);
+        }
+
+        await session.Admin.AlterConfigsAsync(resource, changes).ConfigureAwait(false);
+    }
 
     private static ClusterCommand Describe()
     {
@@ -43,18 +55,18 @@ internal static class ConfigCommands
     {
         var (kind, name) = (Kind(), Name());
         var settings = new Argument<string[]>("SETTING=VALUE") { Arity = ArgumentArity.OneOrMore };
+        var yes = Options.Yes();
         return new ClusterCommand("set", "change settings", async session =>
         {
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             var values = Options.Assignments(session.Get(settings));
-            await session.Admin.AlterConfigsAsync(resource, [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))])
-                .ConfigureAwait(false);
+            await AlterAsync(session, resource, [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))], yes).ConfigureAwait(false);
             var notes = session.Get(kind) == "broker" && !session.Output.IsJson
                 ? await NotesOnEffectAsync(session, resource, [.. values.Keys]).ConfigureAwait(false)
                 : "";
             session.Output.Done(
                 $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}", (session.Get(kind), resource.Name), ("changed", values.Keys));
-        }, "The others stay as they are.") { kind, name, settings };
+        }, "The others stay as they are.") { kind, name, settings, yes };
     }
 
     /// <summary>Milena's brokers say in a setting's documentation that its value has no effect.</summary>
@@ -70,13 +82,14 @@ internal static class ConfigCommands
     {
         var (kind, name) = (Kind(), Name());
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.OneOrMore };
+        var yes = Options.Yes();
         return new ClusterCommand("reset", "reset settings to the cluster's values", async session =>
         {
             var resource = ResourceOf(session.Get(kind), session.Get(name));
-            await session.Admin.AlterConfigsAsync(resource, [.. session.Get(keys).Select(ConfigChange.Reset)]).ConfigureAwait(false);
+            await AlterAsync(session, resource, [.. session.Get(keys).Select(ConfigChange.Reset)], yes).ConfigureAwait(false);
             session.Output.Done(
                 $"Reset {string.Join(", ", session.Get(keys))} of {resource}.", (session.Get(kind), resource.Name), ("changed", session.Get(keys)));
-        }) { kind, name, keys };
+        }) { kind, name, keys, yes };
     }
 
     private static Argument<string> Kind()

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Milena.Cli.Configs;
 using Milena.Client;
 using Milena.Model;
 using static Milena.Cli.ErrorText;
@@ -64,6 +65,7 @@ internal static class TopicChanges
             Description = "a setting that takes the brokers' value again; may be repeated",
             DefaultValueFactory = _ => []
         };
+        var yes = Options.Yes();
         return new ClusterCommand("alter", "give a topic more partitions or other settings", async session =>
         {
             var topic = session.Get(name);
@@ -79,7 +81,7 @@ internal static class TopicChanges
 
             if (changes.Length > 0)
             {
-                await session.Admin.AlterConfigsAsync(ConfigResource.Topic(topic), changes).ConfigureAwait(false);
+                await ConfigCommands.AlterAsync(session, ConfigResource.Topic(topic), changes, yes).ConfigureAwait(false);
             }
 
             if (session.Get(partitions) is { } total)
@@ -91,7 +93,7 @@ internal static class TopicChanges
                 $"Changed the topic '{topic}'.",
                 ("topic", topic),
                 ("changed", changes.Select(change => change.Name).Concat(session.Get(partitions) is null ? [] : ["partitions"])));
-        }) { name, partitions, settings, resets };
+        }) { name, partitions, settings, resets, yes };
     }
 
     public static ClusterCommand Empty()

@@ -100,6 +100,27 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         KeyAccess KeysWith(string masked) => new TopicReader(Client, null, new MaskRules([], [$"{topic}:{masked}"])).Keys;
     }
 
+    [Theory]
+    [InlineData("topic alter T --reset milena.key.index")]
+    [InlineData("topic alter T --set milena.key.index=FALSE")]
+    [InlineData("config reset topic T milena.key.index")]
+    [InlineData("config set topic T milena.key.index=false")]
+    public async Task Turning_the_index_off_needs_a_confirmation_where_it_is_final(string command)
+    {
+        var (final, single) = (await CreateAsync(), NewName("keys"));
+        (await RunAsync("topic", "create", single, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
+        (await RunAsync(For(single))).Succeeded();
+
+        Assert.Contains("cannot get its key index back. Add --yes", (await RunAsync(For(final))).Errors, StringComparison.Ordinal);
+        (await RunAsync("key", "version", final, "a")).Succeeded();
+        (await RunAsync([.. For(final), "--yes"])).Succeeded();
+        var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(final));
+        Assert.NotEqual("true", settings.GetValueOrDefault(KeyIndexes.Setting)?.Value);
+        (await RunAsync(For(final))).Succeeded();
+
+        string[] For(string topic) => [.. command.Split(' ').Select(word => word == "T" ? topic : word)];
+    }
+
     private async Task<string> CreateAsync()
     {
         var topic = NewName("keys");

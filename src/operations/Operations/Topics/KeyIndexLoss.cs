@@ -1,0 +1,33 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Operations.Topics;
+
+/// <summary>Finds the change of settings that takes a topic's key index for good: with several partitions, it cannot be turned on again.</summary>
+public static class KeyIndexLoss
+{
+    /// <returns>What is lost, as sentences; null for other changes.</returns>
+    public static async Task<string?> FindAsync(
+        AdminClient admin, ConfigResource resource, IEnumerable<ConfigChange> changes, CancellationToken cancellation = default)
+    {
+        if (resource.Type != ConfigResourceType.Topic || !changes.Any(TurnsOff))
+        {
+            return null;
+        }
+
+        var settings = await admin.DescribeConfigsAsync(resource, cancellation).ConfigureAwait(false);
+        if (settings.GetValueOrDefault(KeyIndexes.Setting)?.Value != "true")
+        {
+            return null;
+        }
+
+        // A user may change settings without the right to see the partitions, and is then warned too.
+        var topics = await admin.DescribeTopicsAsync([resource.Name], cancellation: cancellation).ConfigureAwait(false);
+        return topics.Values.GetValueOrDefault(resource.Name)?.Partitions.Count == 1
+            ? null
+            : $"This ends reads and conditional appends by key in '{resource.Name}'. A topic with several partitions cannot get its key index back.";
+    }
+
+    private static bool TurnsOff(ConfigChange change) =>
+        change.Name == KeyIndexes.Setting && (change.Value is null || (bool.TryParse(change.Value, out var isOn) && !isOn));
+}
