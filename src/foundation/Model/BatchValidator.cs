@@ -169,7 +169,7 @@ public static class BatchValidator
         Span<byte> batch, in RecordBatchHeader header, ReadOnlySpan<byte> plainRecords, in BatchRules rules, in Walk walk)
     {
         var appendTime = rules.TimestampType == TimestampType.LogAppendTime;
-        var maxTimestamp = appendTime ? rules.NowMs : walk.MaxTimestamp;
+        var maxTimestamp = appendTime ? rules.NowMs : header.RecordCount == 0 ? header.MaxTimestamp : walk.MaxTimestamp;
         // Never compress a control batch, or one without records: readers do not decompress them.
         var codec = header.IsControl || header.RecordCount == 0 ? header.Codec : rules.TargetCodec ?? header.Codec;
         var attributes = (short)((header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.TimestampTypeBit))

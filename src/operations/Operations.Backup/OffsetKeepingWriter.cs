@@ -25,6 +25,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
 
     private readonly ClusterLink _cluster = client.Cluster;
     private RecordBatchBuilder? _batch;
+    private long? _lastTimestampMs;
 
     /// <summary>The offset after the last one that was sent, or added to the batch.</summary>
     private long _next = end;
@@ -37,7 +38,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     {
         if (offset > _next)
         {
-            await SkipToAsync(offset, cancellation).ConfigureAwait(false);
+            await SkipToAsync(offset, RecordBatchHeader.None, cancellation).ConfigureAwait(false);
             await SendAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation).ConfigureAwait(false);
             // A leader may forget a producer with its batches, and would then wait for the first sequence.
             _producer = null;
@@ -46,6 +47,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
 
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
+        _lastTimestampMs = record.Timestamp.ToUnixTimeMilliseconds();
         var bytes = new RawRecord(record).Bytes + (OverheadBytes * (record.Headers.Count + 1L));
         if (_batch is not null && (_batch.UncompressedBytes + bytes > maxBatchBytes || record.Offset - _batch.BaseOffset >= MaxOffsetsPerBatch))
         {
@@ -70,30 +72,33 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             };
         }
 
-        _batch.Skip((int)(record.Offset - _next)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
+        _batch.Skip((int)(record.Offset - _next)).Add(_lastTimestampMs.Value, record.Key, record.Value, record.Headers);
         _next = record.Offset + 1;
     }
 
     /// <summary>Sends the remaining records, and makes the partition end at an offset.</summary>
-    public async Task SkipToAsync(long offset, CancellationToken cancellation)
+    public Task SkipToAsync(long offset, CancellationToken cancellation) =>
+        SkipToAsync(offset, _lastTimestampMs ?? _cluster.Options.Time.GetUtcNow().ToUnixTimeMilliseconds(), cancellation);
+
+    public void Dispose() => _batch?.Dispose();
+
+    /// <param name="timestampMs">For batches without records. A segment without any timestamp would hold retention up after each restart.</param>
+    private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
     {
         await FlushAsync(cancellation).ConfigureAwait(false);
         while (_next < offset)
         {
-            const int none = RecordBatchHeader.None;
             var offsets = (int)Math.Min(offset - _next, int.MaxValue);
             var (id, epoch, sequence) = await NextOfProducerAsync(cancellation).ConfigureAwait(false);
             var batch = new byte[RecordBatchHeader.Size];
             new RecordBatchHeader(
-                _next, RecordBatchHeader.MinBatchLength, LeaderEpoch: none, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1, BaseTimestamp: none,
-                MaxTimestamp: none, id, epoch, sequence, RecordCount: 0).Write(batch);
+                _next, RecordBatchHeader.MinBatchLength, LeaderEpoch: RecordBatchHeader.None, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1,
+                BaseTimestamp: timestampMs, MaxTimestamp: timestampMs, id, epoch, sequence, RecordCount: 0).Write(batch);
             RecordBatchHeader.SetCrc(batch);
             await SendAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation).ConfigureAwait(false);
             _next += offsets;
         }
     }
-
-    public void Dispose() => _batch?.Dispose();
 
     private async Task FlushAsync(CancellationToken cancellation)
     {

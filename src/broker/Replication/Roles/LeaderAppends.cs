@@ -113,7 +113,7 @@ internal sealed class LeaderAppends(
         }
         else if (append.AtOffset is { } offset && offset != replica.Log.LogEndOffset && !replica.Log.HasAlready(append.Batch.Span))
         {
-            Reject(append, ErrorCode.OffsetOutOfRange, $"The batch begins at offset {offset}, and the log ends at {replica.Log.LogEndOffset}.");
+            AcknowledgeIfStored(append, offset);
         }
         else if (!_keys.Holds(append))
         {
@@ -123,6 +123,36 @@ internal sealed class LeaderAppends(
         {
             Write(append);
         }
+    }
+
+    /// <summary>Responds to a batch that does not continue the log. It may be a retry: restored records are old, so their producer expires.</summary>
+    private void AcknowledgeIfStored(Append append, long offset)
+    {
+        var log = replica.Log;
+        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        try
+        {
+            using var slice = offset < log.LogEndOffset ? log.Read(offset, offset + 1, maxBytes: 0, atLeastOneBatch: true, out _) : null;
+            bytes = bytes[..(slice?.Read(0, bytes) ?? 0)];
+        }
+        catch (LogIOException e)
+        {
+            Reject(append, ErrorCode.KafkaStorageError, e.Message);
+            return;
+        }
+
+        if (RecordBatchHeader.TryRead(bytes, out var stored) == ErrorCode.None && stored.HasProducerId
+            && RecordBatchHeader.TryRead(append.Batch.Span, out var sent) == ErrorCode.None && IdentityOf(stored) == IdentityOf(sent))
+        {
+            Acknowledge(append, new AppendResult(ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
+        }
+        else
+        {
+            Reject(append, ErrorCode.OffsetOutOfRange, $"The batch begins at offset {offset}, and the log ends at {log.LogEndOffset}.");
+        }
+
+        static (long, short, int, long, long) IdentityOf(in RecordBatchHeader batch) =>
+            (batch.ProducerId, batch.ProducerEpoch, batch.BaseSequence, batch.BaseOffset, batch.LastOffset);
     }
 
     private static void Reject(Append append, ErrorCode error, string? message = null) => append.Reply.Complete(AppendOutcome.Failed(error, message));

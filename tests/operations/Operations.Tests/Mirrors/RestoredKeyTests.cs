@@ -1,8 +1,10 @@
 using System.Text;
+using Akka.Actor;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Backup;
 using Milena.Protocol;
+using Milena.Replication;
 using Milena.Support;
 using Milena.Testing;
 
@@ -19,6 +21,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     private static readonly string[] Keys = [.. Enumerable.Range(0, 16).Select(number => $"key-{number}")];
 
     private static readonly RestoreOptions All = new(_ => true, new Dictionary<string, string>(), TopicsOnly: true);
+
+    private static readonly DateTimeOffset LongAgo = DateTimeOffset.UtcNow.AddDays(-30);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-key-restore-");
 
@@ -112,7 +116,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         var transport = new WatchedTransport
         {
             Responded = (key, _) => key == ApiKey.RestoreRecords && Interlocked.Increment(ref responses) % 2 == 1
-                ? Task.FromException(new IOException("The connection is lost."))
+                ? LoseAsync()
                 : Task.CompletedTask,
         };
         await using var client = MilenaClient.Connect(transport, cluster.BootstrapServers);
@@ -120,6 +124,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(offsets.Length, (await RestoreAsync(client, All)).Records);
 
         var expected = await DescribeAsync(Source, Topic);
+        Assert.Equal(LongAgo.ToUnixTimeMilliseconds(), LastBatchOf(clusters.Source, partition).MaxTimestamp);
         Assert.Equal(offsets[3], (await cluster.Client.Keys.ReadLatestAsync<string, string>(Topic, Keys[0])).Version);
         Assert.Equal(expected, await DescribeAsync(cluster.Client, Topic));
         var before = (await admin.DescribeTopicAsync(Topic)).Partitions[0];
@@ -128,6 +133,17 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         await Wait.UntilAsync(() => admin.DescribeTopicAsync(Topic), topic => topic.Partitions[0].Leader == follower);
         await cluster.WaitForMetadataAsync(Wait.Token());
         Assert.Equal(expected, await DescribeAsync(cluster.Client, Topic));
+
+        // The records are old, so the replicas forget their producer before the retry.
+        Task LoseAsync()
+        {
+            foreach (var node in cluster.RunningNodes())
+            {
+                node.Replicas.Find(partition)?.Actor.Tell(ReplicaActor.ApplyRetention.Instance, ActorRefs.NoSender);
+            }
+
+            return Task.FromException(new IOException("The connection is lost."));
+        }
     }
 
     [Fact]
@@ -233,7 +249,15 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         more.Append((KeyIndexes.Setting, "true")).Append(("retention.ms", "-1")).ToDictionary();
 
     private static ConsumedRecord<byte[], byte[]> RecordAt(TopicPartition partition, long offset, string key) =>
-        new(partition.Topic, partition.Partition, offset, DateTimeOffset.UtcNow, Encoding.UTF8.GetBytes(key), "value"u8.ToArray(), []);
+        new(partition.Topic, partition.Partition, offset, LongAgo, Encoding.UTF8.GetBytes(key), "value"u8.ToArray(), []);
+
+    private static RecordBatchHeader LastBatchOf(MilenaTestBroker broker, TopicPartition partition)
+    {
+        var log = broker.RunningNodes().Single().Replicas.Find(partition)!.Log;
+        using var slice = log.Read(log.LogEndOffset - 1, log.LogEndOffset, maxBytes: 0, atLeastOneBatch: true, out _);
+        Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(slice!.ToArray(), out var header));
+        return header;
+    }
 
     private static async Task<ErrorCode> SkipFromAsync(MilenaClient client, string topic, long offset)
     {
