@@ -12,7 +12,14 @@ public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, stri
 /// <param name="Lateness">How long the earliest of them has been due; zero if none is.</param>
 /// <param name="Delivered">Counted since this scheduler started.</param>
 /// <param name="Problem">Why schedules are not delivered; null if no reason is known.</param>
-public sealed record ScheduleStatus(TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem);
+public sealed record ScheduleStatus(TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem)
+{
+    /// <summary>
+    /// How long deliveries have been held up, or the index has been missing. Unlike <see cref="Lateness"/>, it stays short while records are
+    /// delivered that were written for a time in the past.
+    /// </summary>
+    public TimeSpan Stall { get; init; }
+}
 
 /// <summary>Delivers the schedules of one partition when they are due, until it is disposed.</summary>
 /// <remarks>A failed transaction is tried again. After any other failure, the index is built again from the topic.</remarks>
@@ -30,6 +37,11 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private const long MinRetryMs = 1000;
     private const long MaxRetryMs = 60_000;
 
+    /// <summary>One step of a scrub takes about a millisecond.</summary>
+    private const int ScrubStepRows = 2000;
+
+    private static readonly TimeSpan ScrubPause = TimeSpan.FromMinutes(1);
+
     /// <summary>How long a scheduler that is disposed tries to abort its transaction. Its successor aborts it otherwise.</summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -46,6 +58,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private volatile string? _rejection;
     private string? _reportedObstacle;
     private long _delivered;
+
+    /// <summary>The last timestamp at which nothing was overdue, or only an obstacle held it back.</summary>
+    private long _caughtUpAt;
     private int _batchRecords = MaxBatchRecords;
     private bool _isTurnOfRetries;
 
@@ -70,6 +85,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         };
         _indexPath = Path.Combine(folder, $"{partition.TopicId:N}-{partition.Source.Partition}.db");
         _logger = options.Logs.CreateLogger("Milena.Scheduler");
+        MarkCaughtUp();
         _running = SupervisedLoop.Restarts(Fail).Start(RunAsync, _stopping.Token);
     }
 
@@ -79,11 +95,26 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     public ScheduleStatus ReadStatus()
     {
         var (nowMs, delivered) = (NowMs, Interlocked.Read(ref _delivered));
-        var counts = _index?.Count(nowMs - OverdueAfterMs);
+        var behind = _options.Time.GetElapsedTime(Interlocked.Read(ref _caughtUpAt));
+        (long, long, long?)? counts = null;
+        var failure = _failure;
+        try
+        {
+            counts = _index?.Count(nowMs - OverdueAfterMs);
+        }
+        catch (IOException e)
+        {
+            // The node's other metrics and reports must not fail with this index.
+            failure = e.Message;
+        }
+
         var (pending, overdue, earliestMs) = counts ?? (0, 0, null);
         var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
-        var problem = _findObstacle() ?? _failure ?? (counts is null ? "The schedules are being read." : overdue > 0 ? _rejection : null);
-        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem);
+        var problem = _findObstacle() ?? failure ?? (counts is null ? "The schedules are being read." : overdue > 0 ? _rejection : null);
+        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem)
+        {
+            Stall = counts is null || (problem is null && behind < lateness) ? behind : lateness,
+        };
     }
 
     public async ValueTask DisposeAsync()
@@ -106,9 +137,21 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await delivery.TakeOverAsync(stopping);
         await reader.ReadToEndAsync(stopping);
         (_index, _failure) = (index, null);
+        var scrubbedAt = _options.Time.GetTimestamp();
         for (var pause = Task.CompletedTask; !stopping.IsCancellationRequested;)
         {
-            if (pause.IsCompleted && index.NextMs() <= NowMs)
+            if (_options.Time.GetElapsedTime(scrubbedAt) >= ScrubPause && index.Scrub(ScrubStepRows))
+            {
+                scrubbedAt = _options.Time.GetTimestamp();
+            }
+
+            var nextMs = index.NextMs();
+            if (nextMs >= NowMs - OverdueAfterMs)
+            {
+                MarkCaughtUp();
+            }
+
+            if (pause.IsCompleted && nextMs <= NowMs)
             {
                 pause = Delay(ReportObstacle() is null ? await DeliverAsync(index, delivery, stopping) : MaxWaitMs, stopping);
             }
@@ -117,6 +160,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
     }
 
+    private void MarkCaughtUp() => Interlocked.Exchange(ref _caughtUpAt, _options.Time.GetTimestamp());
+
     /// <summary>Finds what holds back a due schedule, and logs it once.</summary>
     private string? ReportObstacle()
     {
@@ -124,6 +169,11 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         if (obstacle is not null && obstacle != _reportedObstacle)
         {
             HeldBack(_logger, _partition.Source, obstacle);
+        }
+
+        if (obstacle is not null)
+        {
+            MarkCaughtUp();
         }
 
         _reportedObstacle = obstacle;
@@ -155,7 +205,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _failure = null;
         if (result.IsCommitted)
         {
-            index.Apply(schedules.Select(schedule => (schedule.Key, (Schedule?)null)));
+            index.Add(schedules.Select(schedule => (schedule.Key, (Schedule?)null)));
+            index.Merge();
             Interlocked.Add(ref _delivered, schedules.Count);
             _batchRecords = Math.Min(MaxBatchRecords, 2 * _batchRecords);
         }

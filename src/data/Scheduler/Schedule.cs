@@ -14,17 +14,8 @@ internal sealed record Schedule(long Offset, byte[] Key, long DueMs, byte[] Valu
         [.. Headers.Where(header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader))];
 
     /// <returns>Null for a tombstone, and for a record without a valid time, which only a mirror can bring.</returns>
-    public static Schedule? Of(ConsumedRecord<byte[], byte[]> record)
-    {
-        if (record is not { Key: { } key, Value: { } value })
-        {
-            return null;
-        }
-
-        var (name, text) = record.Headers.FirstOrDefault(header => header.Key is Schedules.AtHeader or Schedules.AfterHeader);
-        var hasTime = name == Schedules.AtHeader
-            ? Schedules.TryParseAt(text, out var dueMs)
-            : Schedules.TryParseAfter(text, record.Timestamp.ToUnixTimeMilliseconds(), out dueMs);
-        return hasTime ? new Schedule(record.Offset, key, dueMs, value, record.Headers) : null;
-    }
+    public static Schedule? Of(ConsumedRecord<byte[], byte[]> record) =>
+        record is { Key: { } key, Value: { } value } && Schedules.TryFindDue(record.Headers, record.Timestamp, out var dueMs)
+            ? new Schedule(record.Offset, key, dueMs, value, record.Headers)
+            : null;
 }

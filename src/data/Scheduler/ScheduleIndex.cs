@@ -1,194 +1,228 @@
 using System.Runtime.InteropServices;
-using Microsoft.Data.Sqlite;
 using Milena.Model;
 
 namespace Milena.Scheduler;
 
 /// <summary>The waiting schedules of one partition, by key and by time, in a SQLite file. It begins empty, and its file goes with it.</summary>
 /// <remarks>
-/// One task changes it, and any thread may call <see cref="Count"/>. After any exception it must be replaced. SQLite has no checksums, so each
-/// row has its own.
+/// <para>
+/// <see cref="Add"/> appends to <c>records</c>, and keeps the keys in memory. <see cref="Merge"/> sorts them into <c>by_key</c> and <c>by_time</c>,
+/// so that it reads and writes each page of those once, and not once for each row. Queries need a merge first.
+/// </para>
+/// <para>
+/// One task changes the index, and any thread may call <see cref="Count"/>. After any exception it must be replaced. SQLite has no checksums, so
+/// each record has its own.
+/// </para>
 /// </remarks>
 internal sealed class ScheduleIndex : IDisposable
 {
-    /// <summary>The file is never read again after a crash, so it needs neither journal nor sync. The cache size is in KiB.</summary>
-    private const string Schema = """
-        PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -4096;
-        CREATE TABLE schedules (
-            log_offset INTEGER PRIMARY KEY, key BLOB NOT NULL UNIQUE, due INTEGER NOT NULL, retry INTEGER NOT NULL, checksum INTEGER,
-            value BLOB, headers BLOB);
-        CREATE INDEX by_time ON schedules (retry, due);
+    private const string Schema = TimeOrder.Schema + """
+        CREATE TABLE by_key (key BLOB PRIMARY KEY, retry INTEGER, due INTEGER, log_offset INTEGER) WITHOUT ROWID;
+        CREATE TABLE records (log_offset INTEGER PRIMARY KEY, checksum INTEGER, key BLOB, value BLOB, headers BLOB);
         """;
 
-    private const string Columns = "SELECT log_offset, key, due, value, headers, checksum FROM schedules";
+    private const string Columns = "SELECT retry, due, log_offset, checksum, key, value, headers FROM by_time LEFT JOIN records USING (log_offset)";
+    private const string DeleteRecord = "DELETE FROM records WHERE log_offset = ?1";
 
     /// <summary>Bounds the keys, values and headers that one call reads into memory, beyond its last schedule.</summary>
     private const int MaxBatchBytes = 1 << 20;
 
+    /// <summary>Bounds the memory of the changes that wait for a merge, beyond those of one call.</summary>
+    private const int MaxUnmergedBytes = 4 << 20;
+
+    /// <summary>What a change takes in memory, besides its key.</summary>
+    private const int ChangeBytes = 80;
+
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, SqliteCommand> _statements = [];
-    private readonly SqliteConnection _connection;
-    private readonly string _path;
-    private long _count;
+    private readonly SqliteFile _file;
+    private readonly TimeOrder _byTime;
+
+    /// <summary>The last change of each key. Null removes its schedule.</summary>
+    private Dictionary<byte[], Slot?> _unmerged = new(KeyComparer.Instance);
+    private int _unmergedBytes;
     private bool _isDisposed;
 
     public ScheduleIndex(string path)
     {
-        _path = path;
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        File.Delete(path);
-        _connection = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ConnectionString);
-        try
-        {
-            _connection.Open();
-            Statement(Schema).ExecuteNonQuery();
-        }
-        catch
-        {
-            Dispose();
-            throw;
-        }
+        _file = new SqliteFile(path, Schema);
+        _byTime = new TimeOrder(_file);
     }
 
     /// <summary>Replaces the schedule of each key, in order. Null removes it.</summary>
-    public void Apply(IEnumerable<(byte[] Key, Schedule? Schedule)> changes) => Write(() =>
+    public void Add(IEnumerable<(byte[] Key, Schedule? Schedule)> changes)
     {
-        foreach (var (key, schedule) in changes)
+        Write(() =>
         {
-            _count -= Statement("DELETE FROM schedules WHERE key = $0", key).ExecuteNonQuery();
-            if (schedule is not null)
+            foreach (var (key, schedule) in changes)
             {
-                var headers = Pack(schedule.Headers);
-                var checksum = ChecksumOf(schedule.Offset, key, schedule.DueMs, schedule.Value, headers);
-                _count += Statement(
-                    "INSERT INTO schedules VALUES ($0, $1, $2, 0, $3, $4, $5)",
-                    schedule.Offset, key, schedule.DueMs, checksum, schedule.Value, headers).ExecuteNonQuery();
+                ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_unmerged, key, out var exists);
+                _unmergedBytes += exists ? 0 : key.Length + ChangeBytes;
+                if (slot is { } replaced)
+                {
+                    _file.Execute(DeleteRecord, replaced.Offset);
+                }
+
+                slot = schedule is null ? null : Append(schedule);
             }
+        });
+        if (_unmergedBytes >= MaxUnmergedBytes)
+        {
+            Merge();
         }
-    });
+    }
+
+    /// <summary>Makes all added changes visible to queries.</summary>
+    public void Merge()
+    {
+        if (_unmerged.Count == 0)
+        {
+            return;
+        }
+
+        Write(() =>
+        {
+            foreach (var (key, slot) in _unmerged.OrderBy(change => change.Key, KeyComparer.Instance))
+            {
+                Replace(key, slot);
+            }
+
+            foreach (var slot in _unmerged.Values.Where(slot => slot is not null).Select(slot => slot!.Value).Order(Slot.Order))
+            {
+                _byTime.Add(slot);
+            }
+        });
+        _unmerged = new(KeyComparer.Instance);
+        _unmergedBytes = 0;
+    }
 
     /// <summary>Takes schedules out of the order of due times. <see cref="ReadRetries"/> returns each from its own time on.</summary>
     public void Postpone(IEnumerable<(Schedule Schedule, long RetryMs)> retries) => Write(() =>
     {
         foreach (var (schedule, retryMs) in retries)
         {
-            Statement("UPDATE schedules SET retry = $0 WHERE log_offset = $1", retryMs, schedule.Offset).ExecuteNonQuery();
+            if (Find(schedule.Key) is { } slot && slot.Offset == schedule.Offset)
+            {
+                _file.Execute("UPDATE by_key SET retry = ?1 WHERE key = ?2", retryMs, schedule.Key);
+                _byTime.Remove(slot);
+                _byTime.Add(slot with { RetryMs = retryMs });
+            }
         }
     });
 
     /// <summary>The due schedules that were never postponed, by due time and then by offset.</summary>
     public List<Schedule> ReadDue(long nowMs, int maxCount) =>
-        Read(Columns + " WHERE retry = 0 AND due <= $0 ORDER BY due, log_offset LIMIT $1", nowMs, maxCount);
+        Read(Columns + " WHERE retry = 0 AND due <= ?1 ORDER BY due, log_offset LIMIT ?2", nowMs, maxCount);
 
     public List<Schedule> ReadRetries(long nowMs, int maxCount) =>
-        Read(Columns + " WHERE retry BETWEEN 1 AND $0 ORDER BY retry, due, log_offset LIMIT $1", nowMs, maxCount);
+        Read(Columns + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2", nowMs, maxCount);
 
     /// <summary>When the next schedule is due or retried; <see cref="long.MaxValue"/> if none waits.</summary>
-    public long NextMs() => Math.Min(
-        Number("SELECT min(due) FROM schedules WHERE retry = 0") ?? long.MaxValue,
-        Number("SELECT min(retry) FROM schedules WHERE retry > 0") ?? long.MaxValue);
+    public long NextMs()
+    {
+        using var held = _lock.EnterScope();
+        return Math.Min(
+            _file.Number("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue,
+            _file.Number("SELECT min(retry) FROM by_time WHERE retry > 0") ?? long.MaxValue);
+    }
 
     /// <summary>False once the schedule was replaced or removed.</summary>
     public bool Contains(Schedule schedule)
     {
-        // A row that its key does not find would have survived its cancel, and would survive its delivery.
-        var hasRow = Number("SELECT 1 FROM schedules WHERE log_offset = $0", schedule.Offset) is not null;
-        var hasKey = Number("SELECT log_offset FROM schedules WHERE key = $0", schedule.Key) == schedule.Offset;
-        return hasRow == hasKey ? hasRow : throw Damaged();
+        using var held = _lock.EnterScope();
+        // A record that its key does not find would have survived its cancel, and would survive its delivery.
+        var hasRecord = _file.Number("SELECT 1 FROM records WHERE log_offset = ?1", schedule.Offset) is not null;
+        var hasKey = Find(schedule.Key)?.Offset == schedule.Offset;
+        return hasRecord == hasKey ? hasRecord : throw _file.Damaged();
+    }
+
+    /// <inheritdoc cref="TimeOrder.Scrub"/>
+    public bool Scrub(int maxRows)
+    {
+        using var held = _lock.EnterScope();
+        return _byTime.Scrub(maxRows);
     }
 
     /// <param name="overdueMs">Schedules that were due before this time are overdue, and so are the postponed ones.</param>
     /// <returns>Null after the index was disposed.</returns>
     public (long Pending, long Overdue, long? EarliestDueMs)? Count(long overdueMs)
     {
-        lock (_lock)
+        using var held = _lock.EnterScope();
+        if (_isDisposed)
         {
-            if (_isDisposed)
-            {
-                return null;
-            }
-
-            var overdue = Number("SELECT count(*) FROM schedules WHERE retry = 0 AND due < $0", overdueMs)
-                + Number("SELECT count(*) FROM schedules WHERE retry > 0");
-            long?[] earliest = [Number("SELECT min(due) FROM schedules WHERE retry = 0"), Number("SELECT min(due) FROM schedules WHERE retry > 0")];
-            return (_count, overdue ?? 0, earliest.Min());
+            return null;
         }
+
+        var overdue = _file.Number("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs)
+            + _file.Number("SELECT count(*) FROM by_time WHERE retry > 0");
+        long?[] earliest =
+            [_file.Number("SELECT min(due) FROM by_time WHERE retry = 0"), _file.Number("SELECT min(due) FROM by_time WHERE retry > 0")];
+        return (_byTime.Count, overdue ?? 0, earliest.Min());
     }
 
     public void Dispose()
     {
-        lock (_lock)
-        {
-            _isDisposed = true;
-            foreach (var statement in _statements.Values)
-            {
-                statement.Dispose();
-            }
-
-            _connection.Dispose();
-            File.Delete(_path);
-        }
+        using var held = _lock.EnterScope();
+        _isDisposed = true;
+        _file.Dispose();
     }
 
     private void Write(Action changes)
     {
-        lock (_lock)
-        {
-            Statement("BEGIN").ExecuteNonQuery();
-            changes();
-            Statement("COMMIT").ExecuteNonQuery();
-        }
+        using var held = _lock.EnterScope();
+        _file.Execute("BEGIN");
+        changes();
+        _file.Execute("COMMIT");
     }
 
-    private long? Number(string sql, params ReadOnlySpan<object> values)
+    private Slot Append(Schedule schedule)
     {
-        lock (_lock)
-        {
-            return Statement(sql, values).ExecuteScalar() as long?;
-        }
+        var headers = Pack(schedule.Headers);
+        var checksum = ChecksumOf(schedule.Offset, schedule.Key, schedule.DueMs, schedule.Value, headers);
+        _file.Execute("INSERT INTO records VALUES (?1, ?2, ?3, ?4, ?5)", schedule.Offset, checksum, schedule.Key, schedule.Value, headers);
+        return new Slot(RetryMs: 0, schedule.DueMs, schedule.Offset);
     }
 
-    private List<Schedule> Read(string sql, long nowMs, int maxCount)
+    /// <summary>Sets or removes a key's row, and removes its earlier schedule from all tables. A new key takes one statement.</summary>
+    private void Replace(byte[] key, Slot? slot)
     {
-        lock (_lock)
+        if (!TryInsert() && Find(key) is { } earlier)
         {
-            var schedules = new List<Schedule>();
-            using var rows = Statement(sql, nowMs, maxCount).ExecuteReader();
-            for (var bytes = 0L; bytes < MaxBatchBytes && rows.Read();)
+            _byTime.Remove(earlier);
+            _file.Execute(DeleteRecord, earlier.Offset);
+            _file.Execute("DELETE FROM by_key WHERE key = ?1", key);
+            TryInsert();
+        }
+
+        bool TryInsert() =>
+            slot is { } added && _file.Execute("INSERT OR IGNORE INTO by_key VALUES (?1, 0, ?2, ?3)", key, added.DueMs, added.Offset) == 1;
+    }
+
+    private Slot? Find(byte[] key)
+    {
+        using var rows = _file.Query("SELECT retry, due, log_offset FROM by_key WHERE key = ?1", key);
+        return rows.Read() ? Slot.Of(rows) : null;
+    }
+
+    private List<Schedule> Read(string sql, long nowMs, long maxCount)
+    {
+        using var held = _lock.EnterScope();
+        var schedules = new List<Schedule>();
+        using var rows = _file.Query(sql, nowMs, maxCount);
+        for (var bytes = 0L; bytes < MaxBatchBytes && rows.Read();)
+        {
+            var (_, dueMs, offset) = Slot.Of(rows);
+            var (key, value, headers) = (rows.Bytes(4), rows.Bytes(5), rows.Bytes(6));
+            if (dueMs > nowMs || rows.Number(3) != ChecksumOf(offset, key, dueMs, value, headers))
             {
-                var (key, value, headers) = ((byte[])rows.GetValue(1), (byte[])rows.GetValue(3), (byte[])rows.GetValue(4));
-                var (offset, dueMs) = (rows.GetInt64(0), rows.GetInt64(2));
-                if (dueMs > nowMs || rows.GetInt64(5) != ChecksumOf(offset, key, dueMs, value, headers))
-                {
-                    throw Damaged();
-                }
-
-                schedules.Add(new Schedule(offset, key, dueMs, value, Unpack(headers)));
-                bytes += key.Length + value.Length + headers.Length;
+                throw _file.Damaged();
             }
 
-            return schedules;
+            schedules.Add(new Schedule(offset, key, dueMs, value, Unpack(headers)));
+            bytes += key.Length + value.Length + headers.Length;
         }
+
+        return schedules;
     }
-
-    /// <summary>Prepares each statement once, and sets its parameters <c>$0</c>, <c>$1</c> and so on.</summary>
-    private SqliteCommand Statement(string sql, params ReadOnlySpan<object> values)
-    {
-        if (!_statements.TryGetValue(sql, out var statement))
-        {
-            _statements[sql] = statement = new SqliteCommand(sql, _connection);
-            statement.Parameters.AddRange(Enumerable.Range(0, values.Length).Select(index => new SqliteParameter { ParameterName = $"${index}" }));
-        }
-
-        for (var index = 0; index < values.Length; index++)
-        {
-            statement.Parameters[index].Value = values[index];
-        }
-
-        return statement;
-    }
-
-    private InvalidDataException Damaged() => new($"The index {_path} is damaged, and is built again from the topic.");
 
     private static long ChecksumOf(long offset, byte[] key, long dueMs, byte[] value, byte[] headers)
     {
@@ -222,5 +256,22 @@ internal sealed class ScheduleIndex : IDisposable
         }
 
         return headers;
+    }
+
+    /// <summary>Orders keys as SQLite orders blobs.</summary>
+    private sealed class KeyComparer : IEqualityComparer<byte[]>, IComparer<byte[]>
+    {
+        public static KeyComparer Instance { get; } = new();
+
+        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
+
+        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+        public int GetHashCode(byte[] obj)
+        {
+            var hash = new HashCode();
+            hash.AddBytes(obj);
+            return hash.ToHashCode();
+        }
     }
 }

@@ -23,7 +23,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     private readonly CancellationTokenSource _ending = new();
     private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _polling;
 
-    /// <summary>All committed records below this offset are applied.</summary>
+    /// <summary>All committed records below this offset are added to the index.</summary>
     private long _position;
 
     public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger)
@@ -38,22 +38,8 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     /// <exception cref="ClientException">The partition cannot be read.</exception>
     public async Task ReadAsync(Task timeout)
     {
-        var polling = _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
-        await Task.WhenAny(polling, timeout);
-        if (!polling.IsCompleted)
-        {
-            return;
-        }
-
-        _polling = null;
-        var records = await polling;
-        ThrowIfReplaced();
-        if (records.Count > 0)
-        {
-            _index.Apply(records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record))));
-        }
-
-        _position = _consumer.Position(_partition.Source) ?? _position;
+        await FetchAsync(timeout);
+        _index.Merge();
     }
 
     /// <summary>Applies all records below an offset. That waits for the transactions that are open there.</summary>
@@ -63,9 +49,11 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         await using var registration = cancellation.Register(cancelled.SetResult);
         while (_position < offset)
         {
-            await ReadAsync(cancelled.Task);
+            await FetchAsync(cancelled.Task);
             cancellation.ThrowIfCancellationRequested();
         }
+
+        _index.Merge();
     }
 
     public async Task ReadToEndAsync(CancellationToken cancellation) =>
@@ -87,6 +75,26 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         await (_polling ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _consumer.DisposeAsync();
         _ending.Dispose();
+    }
+
+    private async Task FetchAsync(Task timeout)
+    {
+        var polling = _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
+        await Task.WhenAny(polling, timeout);
+        if (!polling.IsCompleted)
+        {
+            return;
+        }
+
+        _polling = null;
+        var records = await polling;
+        ThrowIfReplaced();
+        if (records.Count > 0)
+        {
+            _index.Add(records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record))));
+        }
+
+        _position = _consumer.Position(_partition.Source) ?? _position;
     }
 
     private Schedule? ScheduleOf(ConsumedRecord<byte[], byte[]> record)

@@ -33,6 +33,13 @@ internal static class Schedules
     /// <summary>Rounds up, so that no record is early by a fraction of a millisecond.</summary>
     public static long ToDueMs(DateTimeOffset time) => time.ToUnixTimeMilliseconds() + (time.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1);
 
+    /// <summary>Reads the due time of a record from the first of its headers that sets one.</summary>
+    public static bool TryFindDue(IEnumerable<KeyValuePair<string, byte[]?>> headers, DateTimeOffset timestamp, out long dueMs)
+    {
+        var (name, text) = headers.FirstOrDefault(header => header.Key is AtHeader or AfterHeader);
+        return name == AtHeader ? TryParseAt(text, out dueMs) : TryParseAfter(text, timestamp.ToUnixTimeMilliseconds(), out dueMs);
+    }
+
     /// <summary>Reads the value of <see cref="AtHeader"/>: milliseconds since 1970, or ISO 8601 with <c>Z</c> or an offset.</summary>
     public static bool TryParseAt(ReadOnlySpan<byte> text, out long dueMs)
     {

@@ -62,9 +62,13 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         node.Stop();
         node.Start([.. NodeProcess.SmallCoordinators]);
         var started = Stopwatch.GetTimestamp();
+        using var process = Process.GetProcessById(node.ProcessId);
+        var cpuAtStart = process.TotalProcessorTime;
         await run.AddWaitingAsync(0);
         var resumed = Stopwatch.GetElapsedTime(started);
-        Console.WriteLine($"After a restart, deliveries resume in {resumed.TotalSeconds:F1} s; RSS {node.MemoryBytes >> 20} MiB.");
+        process.Refresh();
+        Console.WriteLine($"After a restart, deliveries resume in {resumed.TotalSeconds:F1} s, "
+            + $"with {(process.TotalProcessorTime - cpuAtStart).TotalSeconds:F1} s of CPU time; RSS {node.MemoryBytes >> 20} MiB.");
         return late[0] >= 0 ? 0 : 1;
     }
 

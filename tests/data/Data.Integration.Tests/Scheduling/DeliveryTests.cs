@@ -8,6 +8,7 @@ using Milena.Client.Hosting;
 using Milena.Host.Metrics;
 using Milena.Metrics;
 using Milena.Model;
+using Milena.Scheduler;
 using Milena.Support;
 using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
 
@@ -88,7 +89,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Null((await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Value);
         await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
 
-        await topic.StatusAsync(node.Node, status => status.Pending == 0);
+        await topic.StatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
         Assert.Equal(delivered, (await topic.ReadAllAsync(topic.Target)).SingleOrDefault()?.Value);
     }
 
@@ -134,13 +135,13 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.ScheduleAsync(topic.Name, "before", "small", Now);
         await Client.ScheduleAsync(topic.Name, "large", new string('v', 2000), Now);
         await Client.ScheduleAsync(topic.Name, "after", "small", Now);
-        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "1000");
+        await LimitAsync(topic.Target, maxBytes: 1000);
         await topic.SetAsync(Paused, "false");
-        var stuck = await topic.StatusAsync(node.Node, status => status is { Delivered: 2, Problem: not null });
-        Assert.Equal((1, 1), (stuck.Pending, stuck.Overdue));
+        var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
+        Assert.Equal(1, stuck.Overdue);
         Assert.StartsWith("The schedule at offset 1 was rejected.", stuck.Problem, StringComparison.Ordinal);
 
-        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), "max.message.bytes", "10000");
+        await LimitAsync(topic.Target, maxBytes: 10_000);
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
     }
 
@@ -154,12 +155,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             await Client.ScheduleAsync(topic.Name, key, "value", Now);
         }
 
-        await topic.SetAsync("max.message.bytes", "600");
+        await LimitAsync(topic.Name, maxBytes: 600);
         await topic.SetAsync(Paused, "false");
-        var stuck = await topic.StatusAsync(node.Node, status => status is { Delivered: 2, Problem: not null });
+        var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
         Assert.Contains("offset 1 was rejected. The schedule topic refuses its tombstone.", stuck.Problem, StringComparison.Ordinal);
 
-        await topic.SetAsync("max.message.bytes", "10000");
+        await LimitAsync(topic.Name, maxBytes: 10_000);
         Assert.Equal(keys, (await topic.ReceiveAsync(3)).Select(record => record.Key));
     }
 
@@ -201,12 +202,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     {
         var topic = await CreateAsync(Client);
         await Client.ScheduleAsync(topic.Name, "key", "into the first", Now);
-        await topic.StatusAsync(node.Node, status => status.Delivered == 1);
+        await topic.ReceiveAsync(1);
         await topic.SetAsync(Paused, "true");
         await Client.ScheduleAsync(topic.Name, "key", "into the second", Now.AddMinutes(-1));
         await Client.Admin.DeleteTopicAsync(topic.Target);
         await topic.SetAsync(Paused, "false");
-        var status = await topic.StatusAsync(node.Node, status => status.Overdue == 1);
+        var status = await topic.StatusAsync(node.Node, status => status.Overdue == 1 && status.Stall >= TimeSpan.FromMinutes(1));
         Assert.Equal($"The target topic {topic.Target} does not exist.", status.Problem);
 
         await Client.Admin.CreateTopicAsync(topic.Target, 1, 1);
@@ -257,7 +258,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Equal(
             [(0L, "key", "value", 1), (1L, "key", null, 0), (2L, null, "keyless", 0), (3L, "key", "timed", 3), (3L, "key", "timed", 0)],
             all.Distinct());
-        await retries.StatusAsync(node.Node, status => status.Delivered == 4);
+        await retries.StatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
 
         var producer = host.Services.GetRequiredService<IMilenaProducer>();
         var later = new SendOptions<string, string> { DeliverAt = Tomorrow, ScheduleId = "id" };
@@ -287,5 +288,14 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await topic.SetAsync(Paused, "false");
         Assert.Equal("yes", (await topic.ReceiveAsync(1))[0].Value);
         Assert.Single(await topic.ReadAllAsync(topic.Target));
+    }
+
+    private static bool NamesRejection(ScheduleStatus status) => status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
+
+    /// <summary>A replica gets its new settings after the response.</summary>
+    private async Task LimitAsync(string topic, int maxBytes)
+    {
+        await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "max.message.bytes", $"{maxBytes}");
+        await Wait.UntilAsync(() => node.Node.Replicas.Find(new TopicPartition(topic, 0))?.Log.Settings.MaxMessageBytes == maxBytes);
     }
 }

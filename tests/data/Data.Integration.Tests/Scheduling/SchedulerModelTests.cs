@@ -68,8 +68,13 @@ public sealed class SchedulerModelTests
         var topic = await CreateAsync(client, partitions: 3, replicas: 3, Compacting);
         var writing = WriteAsync(topic, seed: 1);
         await topic.ReceiveAsync(10);
-        var killed = Array.Find([1, 2, 3], id => !cluster[id].Context.Cluster.ReportsForCluster);
-        Assert.NotEmpty(cluster[killed].Context.Get<SchedulerService>().ReadStatus());
+        // Under load, a node can lose its partition, or start its scheduler after the others have delivered.
+        var killed = await Wait.UntilAsync(
+            () => Task.FromResult(Enumerable.Range(1, 3)
+                .Where(id => cluster[id].Context.Get<SchedulerService>().ReadStatus().Count > 0)
+                .OrderBy(id => cluster[id].Context.Cluster.ReportsForCluster)
+                .FirstOrDefault()),
+            id => id > 0);
         await cluster[killed].KillAsync();
         await writing.InTime();
 

@@ -1,0 +1,75 @@
+namespace Milena.Scheduler;
+
+/// <summary>A schedule's place in the order of deliveries.</summary>
+/// <param name="RetryMs">When a postponed schedule is tried again; 0 for all others.</param>
+internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
+{
+    public static Comparer<Slot> Order { get; } = Comparer<Slot>.Create(static (left, right) =>
+        (left.RetryMs, left.DueMs, left.Offset).CompareTo((right.RetryMs, right.DueMs, right.Offset)));
+
+    /// <summary>Reads the columns <c>retry</c>, <c>due</c> and <c>log_offset</c>.</summary>
+    public static Slot Of(SqliteFile.Rows row) => new(row.Number(0), row.Number(1), row.Number(2));
+}
+
+/// <summary>Changes the table <c>by_time</c>, and keeps a checksum of it in memory.</summary>
+/// <remarks>
+/// Damage that removes a row of this table, or makes it later, would hide a schedule from all queries. So a scrub reads the table in steps, between
+/// the changes, and subtracts each row from the checksum of the rows ahead of it. Nothing must be left at the end.
+/// </remarks>
+internal sealed class TimeOrder(SqliteFile file)
+{
+    public const string Schema =
+        "CREATE TABLE by_time (retry INTEGER, due INTEGER, log_offset INTEGER, PRIMARY KEY (retry, due, log_offset)) WITHOUT ROWID;";
+
+    private static readonly Slot BeforeAll = new(RetryMs: -1, DueMs: 0, Offset: 0);
+
+    private Slot _scrubbed = BeforeAll;
+    private int _checksum;
+    private int _checksumAhead;
+
+    public long Count { get; private set; }
+
+    public void Add(Slot slot) => Change("INSERT INTO by_time VALUES (?1, ?2, ?3)", slot, sign: 1);
+
+    public void Remove(Slot slot) => Change("DELETE FROM by_time WHERE retry = ?1 AND due = ?2 AND log_offset = ?3", slot, sign: -1);
+
+    /// <returns>True if the scrub has reached the end. The next call then begins another.</returns>
+    /// <exception cref="IOException">The table differs from what was written.</exception>
+    public bool Scrub(int maxRows)
+    {
+        using var rows = file.Query(
+            "SELECT retry, due, log_offset FROM by_time WHERE (retry, due, log_offset) > (?1, ?2, ?3) ORDER BY retry, due, log_offset",
+            _scrubbed.RetryMs, _scrubbed.DueMs, _scrubbed.Offset);
+        for (var count = 0; rows.Read();)
+        {
+            var slot = Slot.Of(rows);
+            _scrubbed = IsAhead(slot) ? slot : throw file.Damaged();
+            _checksumAhead -= HashOf(slot);
+            if (++count == maxRows)
+            {
+                return false;
+            }
+        }
+
+        _checksumAhead = _checksumAhead == 0 ? _checksum : throw file.Damaged();
+        _scrubbed = BeforeAll;
+        return true;
+    }
+
+    private void Change(string sql, Slot slot, int sign)
+    {
+        if (file.Execute(sql, slot.RetryMs, slot.DueMs, slot.Offset) != 1)
+        {
+            throw file.Damaged();
+        }
+
+        var change = sign * HashOf(slot);
+        Count += sign;
+        _checksum += change;
+        _checksumAhead += IsAhead(slot) ? change : 0;
+    }
+
+    private bool IsAhead(Slot slot) => Slot.Order.Compare(slot, _scrubbed) > 0;
+
+    private static int HashOf(Slot slot) => HashCode.Combine(slot.RetryMs, slot.DueMs, slot.Offset);
+}
