@@ -36,8 +36,19 @@ public sealed partial class SchedulerService : INodeService
 
     public string Name => "scheduler";
 
+    /// <summary>False until the cluster has a schedule topic. Unlike a status, it does not load the scheduler's assembly.</summary>
+    public bool HasSchedulers => _running is not null;
+
     /// <summary>The status of each partition whose schedules this node delivers.</summary>
     public IReadOnlyList<ScheduleStatus> ReadStatus() => [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
+
+    /// <summary>As <see cref="ReadStatus"/>, without paused topics, whose records are late on purpose.</summary>
+    public IReadOnlyList<ScheduleStatus> ReadUnpausedStatus()
+    {
+        var image = _broker.Metadata.Current;
+        var unpaused = _schedulers?.Where(entry => !ScheduleTopics.IsPaused(image, entry.Key.Partition.Source.Topic));
+        return [.. unpaused?.Select(entry => entry.Value.ReadStatus()) ?? []];
+    }
 
     public Task StartAsync(CancellationToken stopping)
     {

@@ -25,6 +25,8 @@ internal static class WholeClusterCommands
             session.Warn(["Whether disks are full or damaged is unknown: that needs Describe and DescribeConfigs on the cluster."]);
         }
 
+        // The brokers work all the same, so this leaves the exit code to the states.
+        session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
         session.Output.Details(
             ("cluster", cluster.ClusterId),
             ("healthy", health.IsHealthy),

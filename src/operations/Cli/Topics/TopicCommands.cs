@@ -16,8 +16,10 @@ internal static class TopicCommands
     /// <summary>Short, because the health checks of containers list topics, and must not fail for another broker that hangs.</summary>
     private static readonly TimeSpan ListTimeout = ResponseTimeout.FromSeconds(2);
 
-    public static Command Create() =>
-        new("topic") { List(), Describe(), TopicChanges.Create(), TopicChanges.Alter(), TopicChanges.Empty(), TopicChanges.Delete() };
+    public static Command Create() => new("topic")
+    {
+        List(), Describe(), TopicChanges.Create(), TopicChanges.Alter(), TopicChanges.Empty(), TopicChanges.Delete(), TopicSchedulesCommand.Create(),
+    };
 
     private static ClusterCommand List()
     {

@@ -6,6 +6,7 @@ using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Topics;
 using Milena.Replication;
+using Milena.Scheduler;
 
 namespace Milena.Operations.Modules.Monitoring;
 
@@ -26,14 +27,14 @@ internal sealed class NodeReporter(
         NodeReports.Queries => NodeReport.Write((await work.Reader.QueriesAsync(CancellationToken.None)).Select(QueryFacts.Of)
             .Select(query => query with { Condition = Reported(query.Condition) })),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
-        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(status => new ScheduleFacts(
-            status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem))),
+        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(FactsOf)),
         _ => NodeReport.Write(new NodeReport
         {
             Certificates = [.. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End))],
             FullDirectories = [.. replicas.DiskSpace.Shortages.Select(shortage => shortage.Directory)],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
                 damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
+            StalledSchedules = scheduler is { HasSchedulers: true } ? FindStalled(scheduler) : [],
             QuorumLeader = quorum() is { HasLeaderContact: true, LeaderId: { } leader } ? leader : -1,
             HasConnectors = work.Reader.HasConnect,
             HasQueries = work.Reader.HasSql,
@@ -41,6 +42,15 @@ internal sealed class NodeReporter(
             Process = usage.ReadProcess(),
         }),
     };
+
+    private static List<ScheduleFacts> FindStalled(SchedulerService service) =>
+        [.. service.ReadUnpausedStatus().Where(status => status.Stall > TimeSpan.Zero).Select(FactsOf)];
+
+    private static ScheduleFacts FactsOf(ScheduleStatus status) =>
+        new(status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem)
+        {
+            Stall = status.Stall,
+        };
 
     /// <summary>Earlier versions cannot read <see cref="Condition.Unknown"/>. Reports only raise alerts, and its cause has its own.</summary>
     private static Condition Reported(Condition condition) => condition == Condition.Unknown ? Condition.Running : condition;

@@ -95,6 +95,7 @@ public static class Checks
         new SilentServices(),
         new ExpiringCertificates(),
         new LateGroups(),
+        new OverdueSchedules(),
     ];
 
     /// <summary>What <c>milena doctor</c> adds: how a cluster and its machine are set up. That may be meant so, and raises no alert.</summary>

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Topics;
 using Milena.Operations.Usage;
 
 namespace Milena.Operations.Diagnostics;
@@ -35,6 +36,9 @@ public sealed record NodeReport
     public IReadOnlyList<string> FullDirectories { get; init; } = [];
 
     public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
+
+    /// <summary>The schedule partitions that the node leads, and whose deliveries are held up without being paused.</summary>
+    public IReadOnlyList<ScheduleFacts> StalledSchedules { get; init; } = [];
 
     /// <summary>The leader of the metadata quorum; -1 if the node hears none, null from a version that does not report it.</summary>
     public int? QuorumLeader { get; init; }

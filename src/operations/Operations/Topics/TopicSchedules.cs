@@ -7,7 +7,11 @@ namespace Milena.Operations.Topics;
 /// <summary>What the leader of a schedule partition reports of it, in <see cref="NodeReports.Schedules"/>.</summary>
 /// <param name="Lateness">How long the earliest pending record has been due.</param>
 /// <param name="Problem">Why records are not delivered; null if no reason is known.</param>
-public sealed record ScheduleFacts(string Topic, int Partition, long Pending, long Overdue, TimeSpan Lateness, string? Problem);
+public sealed record ScheduleFacts(string Topic, int Partition, long Pending, long Overdue, TimeSpan Lateness, string? Problem)
+{
+    /// <summary>How long deliveries have been held up. It stays short while records are delivered that were written for a time in the past.</summary>
+    public TimeSpan Stall { get; init; }
+}
 
 /// <summary>The target of a schedule topic, and what waits in it.</summary>
 /// <param name="Partitions">Without those whose leader does not report to this client, or delivers nothing because of a mirror.</param>

@@ -1,0 +1,38 @@
+using Milena.Operations.Topics;
+
+namespace Milena.Operations.Diagnostics;
+
+/// <summary>Finds schedule topics whose deliveries are held up. Brokers leave paused topics out of their reports.</summary>
+internal sealed class OverdueSchedules : ICheck
+{
+    /// <summary>Longer than a failover, and than the default timeout of a transaction that holds back a partition.</summary>
+    private static readonly TimeSpan MaxStall = TimeSpan.FromMinutes(2);
+
+    public IEnumerable<Finding> Check(Facts facts) => facts.Brokers
+        .Where(broker => broker.Responds)
+        .SelectMany(broker => broker.Report?.StalledSchedules ?? [])
+        .Where(partition => partition.Stall > MaxStall)
+        .GroupBy(partition => partition.Topic)
+        .Select(topic => Of(topic.Key, [.. topic.OrderByDescending(partition => partition.Stall).DistinctBy(partition => partition.Partition)]));
+
+    private static Finding Of(string topic, List<ScheduleFacts> partitions)
+    {
+        var overdue = partitions.Sum(partition => partition.Overdue);
+        var reason = partitions.Select(partition => partition.Problem).FirstOrDefault(problem => problem is not null);
+        // A leader without an index cannot count.
+        var problem = overdue > 0
+            ? $"The schedule topic {topic} has {overdue} overdue {(overdue == 1 ? "record" : "records")}."
+            : $"The schedule topic {topic} delivers nothing from {Checks.Names(partitions.ConvertAll(facts => $"partition {facts.Partition}"))}.";
+        var remedy = reason is null
+            ? "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded."
+            : "Remove that cause, and deliveries continue by themselves.";
+        return new Finding(
+            Danger.Warning,
+            reason is null ? problem : $"{problem} {Checks.Sentence(reason)}",
+            $"{remedy} To see the records: milena topic schedules {Checks.Word(topic)}")
+        {
+            About = topic,
+            Subject = new(SubjectKind.Topic, topic),
+        };
+    }
+}

@@ -1,0 +1,93 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Records;
+
+namespace Milena.Operations.Topics;
+
+/// <summary>A record that waits in a schedule topic.</summary>
+internal sealed record PendingSchedule(long DueMs, int Partition, long Offset, byte[] Key);
+
+/// <summary>Finds the pending records of a schedule topic that are due first, by reading the topic.</summary>
+/// <remarks>
+/// A pass keeps the earliest candidates, and drops the latest when it has too many. It knows all pending records before the earliest one that it has
+/// dropped. If cancels and deliveries leave too few of those, the next pass begins there.
+/// </remarks>
+/// <param name="maxCandidates">Bounds the memory.</param>
+internal sealed class PendingSchedules(MilenaClient client, string topic, int maxCandidates = 50_000)
+{
+    private static readonly Comparer<PendingSchedule> Order = Comparer<PendingSchedule>.Create(static (left, right) =>
+        (left.DueMs, left.Partition, left.Offset).CompareTo((right.DueMs, right.Partition, right.Offset)));
+
+    /// <exception cref="ClientException">The topic is missing, damaged or no schedule topic, or the cluster does not respond.</exception>
+    public async Task<List<PendingSchedule>> ReadAsync(int maxCount, CancellationToken cancellation)
+    {
+        var ends = await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true, cancellation).ConfigureAwait(false);
+        var settings = await client.Admin.DescribeConfigsAsync(
+            [ConfigResource.Topic(topic)], [Schedules.TargetSetting], cancellation: cancellation).ConfigureAwait(false);
+        if (settings[ConfigResource.Topic(topic)].GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 })
+        {
+            throw new ClientException(ErrorCode.InvalidRequest, $"The topic {topic} is no schedule topic: it has no {Schedules.TargetSetting}.");
+        }
+
+        var windows = ends.ToDictionary(end => end.Key, end => (From: 0L, To: end.Value.Offset ?? 0));
+        var found = new List<PendingSchedule>();
+        PendingSchedule? from = null;
+        do
+        {
+            (var pending, from) = await PassAsync(windows, from, cancellation).ConfigureAwait(false);
+            found.AddRange(pending.Take(maxCount - found.Count));
+        }
+        while (from is not null && found.Count < maxCount);
+        return found;
+    }
+
+    /// <returns>The pending records from <paramref name="from"/> on and before <c>Dropped</c>, which is null if nothing was dropped.</returns>
+    private async Task<(SortedSet<PendingSchedule> Pending, PendingSchedule? Dropped)> PassAsync(
+        Dictionary<int, (long From, long To)> windows, PendingSchedule? from, CancellationToken cancellation)
+    {
+        var candidates = new SortedSet<PendingSchedule>(Order);
+        var byKey = new Dictionary<(int Partition, string Key), PendingSchedule>();
+        PendingSchedule? dropped = null;
+        var reader = new WindowReader(client, topic, windows.Count, readCommitted: true);
+        await using var closing = reader.ConfigureAwait(false);
+        await foreach (var (record, damage) in reader.StreamAsync(windows, _ => { }, cancellation).ConfigureAwait(false))
+        {
+            if (damage is not null)
+            {
+                throw new ClientException(ErrorCode.CorruptMessage, damage);
+            }
+
+            if (record.Key is not { } key)
+            {
+                continue;
+            }
+
+            var id = (record.Partition, Convert.ToBase64String(key));
+            if (byKey.Remove(id, out var replaced))
+            {
+                candidates.Remove(replaced);
+            }
+
+            if (!record.HasValue || !Schedules.TryFindDue(record.Headers, record.Timestamp, out var dueMs))
+            {
+                continue;
+            }
+
+            var schedule = new PendingSchedule(dueMs, record.Partition, record.Offset, key);
+            if ((from is null || Order.Compare(schedule, from) >= 0) && (dropped is null || Order.Compare(schedule, dropped) < 0))
+            {
+                candidates.Add(schedule);
+                byKey[id] = schedule;
+            }
+
+            if (candidates.Count > maxCandidates)
+            {
+                dropped = candidates.Max!;
+                candidates.Remove(dropped);
+                byKey.Remove((dropped.Partition, Convert.ToBase64String(dropped.Key)));
+            }
+        }
+
+        return (candidates, dropped);
+    }
+}
