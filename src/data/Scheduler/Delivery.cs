@@ -17,8 +17,7 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 /// its schedules, it aborts, and neither readers nor compaction regard its tombstones. Otherwise it writes the target and commits. So a tombstone
 /// only ever erases the schedule that was delivered, and a record that comes later is a new schedule.
 /// </remarks>
-internal sealed class Delivery(
-    MilenaClient client, SchedulePartition partition, ScheduleReader reader, ScheduleIndex index, Func<string?> findObstacle) : IAsyncDisposable
+internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle) : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
     private static readonly DeliveryResult Overtaken = new(IsCommitted: false, []);
@@ -40,10 +39,11 @@ internal sealed class Delivery(
     /// <summary>Fences the partition's previous scheduler, and ends the transaction that it has left open.</summary>
     public Task TakeOverAsync(CancellationToken cancellation) => InTransactionAsync(_ => Task.FromResult(Overtaken), cancellation);
 
+    /// <param name="reader">The reader from whose index the schedules come.</param>
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
-    public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, CancellationToken cancellation) => InTransactionAsync(
+    public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) => InTransactionAsync(
         // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
-        async producer => await ClaimAsync(producer, schedules, cancellation)
+        async producer => await ClaimAsync(producer, schedules, reader, cancellation)
             ?? (findObstacle() is null ? await SendAsync(producer, schedules, cancellation) : Overtaken),
         cancellation);
 
@@ -56,7 +56,7 @@ internal sealed class Delivery(
         {
             var transaction = await producer.BeginTransactionAsync(cancellation);
             var result = await write(producer);
-            reader.ThrowIfReplaced();
+            partition.ThrowIfReplaced(client);
             await (result.IsCommitted ? transaction.CommitAsync(cancellation) : transaction.AbortAsync(cancellation));
             return result;
         }
@@ -70,7 +70,7 @@ internal sealed class Delivery(
 
     /// <summary>Writes the tombstones.</summary>
     /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
-    private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
+    private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
         var (topic, number) = (partition.Source.Topic, partition.Source.Partition);
         var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(
@@ -90,7 +90,7 @@ internal sealed class Delivery(
         }
 
         await reader.ReadUpToAsync(first, cancellation);
-        return schedules.TrueForAll(index.Contains) ? null : Overtaken;
+        return schedules.TrueForAll(reader.Index.Contains) ? null : Overtaken;
     }
 
     private async Task<DeliveryResult> SendAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)

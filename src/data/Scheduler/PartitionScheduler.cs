@@ -1,11 +1,23 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
 
 namespace Milena.Scheduler;
 
 /// <summary>One partition of a schedule topic, and the topic to which its records are delivered.</summary>
-public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target);
+public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target)
+{
+    /// <summary>A client follows a topic's name. The records of a new topic with that name may be authorized for another target.</summary>
+    /// <exception cref="TopicReplacedException">The client uses another topic under the name.</exception>
+    internal void ThrowIfReplaced(MilenaClient client)
+    {
+        if (client.Cluster.View.Topics.TryGetValue(Source.Topic, out var topic) && topic.Id != TopicId)
+        {
+            throw new TopicReplacedException(topic.Name);
+        }
+    }
+}
 
 /// <param name="Pending">The schedules that are neither delivered nor cancelled.</param>
 /// <param name="Overdue">Those of them that are more than a second late, or that were rejected.</param>
@@ -36,6 +48,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
     private const long MinRetryMs = 1000;
     private const long MaxRetryMs = 60_000;
+
+    /// <summary>The whole index of a partition with fewer offsets is built in under a second.</summary>
+    internal const long LargeEndOffset = 20_000;
+
+    /// <summary>How long deliveries can continue while the whole index is built.</summary>
+    private const long HorizonMs = 600_000;
 
     /// <summary>One step of a scrub takes about a millisecond.</summary>
     private const int ScrubStepRows = 2000;
@@ -133,12 +151,52 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await using var abort = closing.Token.Register(() => _ = client.AbortAsync());
         await using var stop = stopping.Register(() => closing.CancelAfter(CloseTimeout));
         await using var reader = new ScheduleReader(client, _partition, index, _logger);
-        await using var delivery = new Delivery(client, _partition, reader, index, _findObstacle);
+        await using var delivery = new Delivery(client, _partition, _findObstacle);
         await delivery.TakeOverAsync(stopping);
+        if (await reader.FindEndAsync(stopping) >= LargeEndOffset)
+        {
+            await DeliverWhileLoadingAsync(client, reader, delivery, stopping);
+        }
+
         await reader.ReadToEndAsync(stopping);
         (_index, _failure) = (index, null);
+        await DeliverUntilAsync(isOver: () => false, reader, delivery, stopping);
+    }
+
+    /// <summary>Builds a small index of the schedules that are due soon, and delivers from it while the whole index is built.</summary>
+    private async Task DeliverWhileLoadingAsync(MilenaClient client, ScheduleReader whole, Delivery delivery, CancellationToken stopping)
+    {
+        var horizonMs = NowMs + HorizonMs;
+        using var index = new ScheduleIndex(Path.ChangeExtension(_indexPath, "soon.db"));
+        await using var reader = new ScheduleReader(client, _partition, index, NullLogger.Instance, new Horizon(horizonMs));
+        await reader.ReadToEndAsync(stopping);
+        using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var loading = ServiceThreads.Run(LoadAsync, CancellationToken.None);
+        try
+        {
+            await DeliverUntilAsync(() => loading.IsCompleted || NowMs > horizonMs, reader, delivery, stopping);
+            await loading;
+        }
+        finally
+        {
+            await abandoning.CancelAsync();
+            await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task LoadAsync()
+        {
+            // The second read takes what was written during the first, so that little is left when the deliveries change over.
+            await whole.ReadToEndAsync(abandoning.Token);
+            await whole.ReadToEndAsync(abandoning.Token);
+        }
+    }
+
+    private async Task DeliverUntilAsync(Func<bool> isOver, ScheduleReader reader, Delivery delivery, CancellationToken stopping)
+    {
+        var index = reader.Index;
+        var pause = Task.CompletedTask;
         var scrubbedAt = _options.Time.GetTimestamp();
-        for (var pause = Task.CompletedTask; !stopping.IsCancellationRequested;)
+        do
         {
             if (_options.Time.GetElapsedTime(scrubbedAt) >= ScrubPause && index.Scrub(ScrubStepRows))
             {
@@ -153,11 +211,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
             if (pause.IsCompleted && nextMs <= NowMs)
             {
-                pause = Delay(ReportObstacle() is null ? await DeliverAsync(index, delivery, stopping) : MaxWaitMs, stopping);
+                pause = Delay(ReportObstacle() is null ? await DeliverAsync(reader, delivery, stopping) : MaxWaitMs, stopping);
             }
 
             await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(index.NextMs(), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
         }
+        while (!stopping.IsCancellationRequested && !isOver());
     }
 
     private void MarkCaughtUp() => Interlocked.Exchange(ref _caughtUpAt, _options.Time.GetTimestamp());
@@ -181,8 +240,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     }
 
     /// <returns>The milliseconds to wait before the next transaction.</returns>
-    private async Task<long> DeliverAsync(ScheduleIndex index, Delivery delivery, CancellationToken stopping)
+    private async Task<long> DeliverAsync(ScheduleReader reader, Delivery delivery, CancellationToken stopping)
     {
+        var index = reader.Index;
         var began = _options.Time.GetTimestamp();
         var schedules = ReadBatch(index);
         if (schedules.Count == 0)
@@ -193,7 +253,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         DeliveryResult result;
         try
         {
-            result = await delivery.DeliverAsync(schedules, stopping);
+            result = await delivery.DeliverAsync(schedules, reader, stopping);
         }
         catch (ClientException e) when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
         {

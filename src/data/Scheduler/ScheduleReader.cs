@@ -17,7 +17,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
 
     private readonly MilenaClient _client;
     private readonly SchedulePartition _partition;
-    private readonly ScheduleIndex _index;
+    private readonly Horizon? _horizon;
     private readonly ILogger _logger;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly CancellationTokenSource _ending = new();
@@ -26,20 +26,23 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     /// <summary>All committed records below this offset are added to the index.</summary>
     private long _position;
 
-    public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger)
+    /// <param name="horizon">Null to apply all schedules.</param>
+    public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger, Horizon? horizon = null)
     {
-        (_client, _partition, _index, _logger) = (client, partition, index, logger);
+        (_client, _partition, Index, _logger, _horizon) = (client, partition, index, logger, horizon);
         _consumer = client.CreateConsumer<byte[], byte[]>(options: Reading);
         _consumer.Assign(partition.Source);
         _consumer.SeekToBeginning(partition.Source);
     }
+
+    public ScheduleIndex Index { get; }
 
     /// <summary>Applies one fetch, or returns without one when <paramref name="timeout"/> completes.</summary>
     /// <exception cref="ClientException">The partition cannot be read.</exception>
     public async Task ReadAsync(Task timeout)
     {
         await FetchAsync(timeout);
-        _index.Merge();
+        Index.Merge();
     }
 
     /// <summary>Applies all records below an offset. That waits for the transactions that are open there.</summary>
@@ -53,21 +56,14 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
             cancellation.ThrowIfCancellationRequested();
         }
 
-        _index.Merge();
+        Index.Merge();
     }
 
-    public async Task ReadToEndAsync(CancellationToken cancellation) =>
-        await ReadUpToAsync((await _consumer.EndOffsetsAsync([_partition.Source], cancellation))[_partition.Source], cancellation);
+    public async Task ReadToEndAsync(CancellationToken cancellation) => await ReadUpToAsync(await FindEndAsync(cancellation), cancellation);
 
-    /// <summary>A client follows a topic's name. The records of a new topic with that name may be authorized for another target.</summary>
-    /// <exception cref="TopicReplacedException">The client uses another topic under the name.</exception>
-    public void ThrowIfReplaced()
-    {
-        if (_client.Cluster.View.Topics.TryGetValue(_partition.Source.Topic, out var topic) && topic.Id != _partition.TopicId)
-        {
-            throw new TopicReplacedException(topic.Name);
-        }
-    }
+    /// <summary>The last stable offset.</summary>
+    public async Task<long> FindEndAsync(CancellationToken cancellation) =>
+        (await _consumer.EndOffsetsAsync([_partition.Source], cancellation))[_partition.Source];
 
     public async ValueTask DisposeAsync()
     {
@@ -88,10 +84,11 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
 
         _polling = null;
         var records = await polling;
-        ThrowIfReplaced();
+        _partition.ThrowIfReplaced(_client);
         if (records.Count > 0)
         {
-            _index.Add(records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record))));
+            var changes = records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record)));
+            Index.Add(_horizon?.Filter(changes) ?? changes);
         }
 
         _position = _consumer.Position(_partition.Source) ?? _position;

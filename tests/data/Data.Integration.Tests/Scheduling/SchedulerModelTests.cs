@@ -37,6 +37,11 @@ public sealed class SchedulerModelTests
         var topic = await CreateAsync(client, settings: Compacting);
         var partition = new SchedulePartition(new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
         var random = new Random(seed);
+        if (seed % 2 == 1)
+        {
+            await MakeLargeAsync(topic);
+        }
+
         var writing = WriteAsync(topic, seed);
         var disposals = new List<Task>();
         for (var life = 0; !writing.IsCompleted; life++)
@@ -80,6 +85,55 @@ public sealed class SchedulerModelTests
 
         var survivors = Enumerable.Range(1, 3).Where(id => id != killed).Select(id => cluster[id].Context.Get<SchedulerService>()).ToList();
         await CheckAsync(topic, () => [.. survivors.SelectMany(service => service.ReadStatus())]);
+    }
+
+    [Fact]
+    public async Task A_large_partition_delivers_from_a_small_index_until_it_has_the_whole_one()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(1, NodeSettings);
+        await using var client = cluster[1].CreateClient();
+        var topic = await CreateAsync(client);
+        foreach (var (key, due) in new[] { ("due", Now), ("cancelled", Now), ("postponed", Now), ("advanced", Tomorrow), ("waits", Tomorrow) })
+        {
+            await client.ScheduleAsync(topic.Name, key, "first", due);
+        }
+
+        await MakeLargeAsync(topic);
+        await client.CancelScheduleAsync(topic.Name, "cancelled");
+        await client.ScheduleAsync(topic.Name, "postponed", "second", Tomorrow);
+        await client.ScheduleAsync(topic.Name, "advanced", "second", Now);
+        var partition = new SchedulePartition(new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
+        var folder = Path.Combine(cluster.FolderOf(1), "own_index");
+        var indexes = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var scheduler = new PartitionScheduler(
+            partition, options => MilenaClient.Connect(cluster.BootstrapServers, options), new ClientOptions(), folder, CountIndexes);
+
+        Assert.Equal(2, await indexes.Task.InTime());
+        await Wait.UntilAsync(() => scheduler.ReadStatus() is { Pending: 2, Problem: null });
+        Assert.Single(Directory.GetFiles(folder));
+        await client.ScheduleAsync(topic.Name, "waits", "second", Now);
+        await topic.ReceiveAsync(3);
+        Assert.Equal(
+            [("due", "first"), ("advanced", "second"), ("waits", "second")],
+            (await topic.ReadAllAsync(topic.Target)).Select(record => (record.Key, record.Value)));
+
+        // The scheduler first looks for an obstacle before its first delivery.
+        string? CountIndexes()
+        {
+            indexes.TrySetResult(Directory.GetFiles(folder).Length);
+            return null;
+        }
+    }
+
+    /// <summary>Has each new scheduler of the topic begin with a small index, and change over to the whole one.</summary>
+    private static async Task MakeLargeAsync(ScheduledTopic topic)
+    {
+        for (var count = 0; count < PartitionScheduler.LargeEndOffset; count++)
+        {
+            await topic.Client.PostAsync<string, string>(topic.Name, "filler", value: null, CancellationToken.None);
+        }
+
+        await topic.Client.Producer.FlushAsync();
     }
 
     /// <summary>A transport that dies at one of the requests of a transaction, before it is sent or before its response is seen.</summary>
