@@ -36,9 +36,6 @@ public sealed partial class SchedulerService : INodeService
 
     public string Name => "scheduler";
 
-    /// <summary>False until the cluster has a schedule topic. Unlike a status, it does not load the scheduler's assembly.</summary>
-    public bool HasSchedulers => _running is not null;
-
     /// <summary>The status of each partition whose schedules this node delivers.</summary>
     public IReadOnlyList<ScheduleStatus> ReadStatus() => [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
 

@@ -10,6 +10,9 @@ internal static class TopicSchedulesCommand
     private const int DefaultRows = 100;
     private const int MaxRows = 100_000;
 
+    /// <summary>Only a mirror can bring a later due time.</summary>
+    private static readonly long MaxTimeMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
     public static ClusterCommand Create()
     {
         var topic = Options.Topic();
@@ -32,7 +35,4 @@ internal static class TopicSchedulesCommand
                 new("key", schedule => Texts.Read(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
         }, "It reads the whole topic, up to its first open transaction. A key that is not text is shown in hex.") { topic, max };
     }
-
-    /// <summary>Only a mirror can bring a later due time.</summary>
-    private static long MaxTimeMs => DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 }

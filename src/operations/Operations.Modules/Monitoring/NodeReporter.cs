@@ -34,7 +34,7 @@ internal sealed class NodeReporter(
             FullDirectories = [.. replicas.DiskSpace.Shortages.Select(shortage => shortage.Directory)],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
                 damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
-            StalledSchedules = scheduler is { HasSchedulers: true } ? FindStalled(scheduler) : [],
+            StalledSchedules = [.. (scheduler?.ReadUnpausedStatus() ?? []).Where(status => status.Stall > TimeSpan.Zero).Select(FactsOf)],
             QuorumLeader = quorum() is { HasLeaderContact: true, LeaderId: { } leader } ? leader : -1,
             HasConnectors = work.Reader.HasConnect,
             HasQueries = work.Reader.HasSql,
@@ -42,9 +42,6 @@ internal sealed class NodeReporter(
             Process = usage.ReadProcess(),
         }),
     };
-
-    private static List<ScheduleFacts> FindStalled(SchedulerService service) =>
-        [.. service.ReadUnpausedStatus().Where(status => status.Stall > TimeSpan.Zero).Select(FactsOf)];
 
     private static ScheduleFacts FactsOf(ScheduleStatus status) =>
         new(status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem)
