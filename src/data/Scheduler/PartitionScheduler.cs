@@ -72,13 +72,14 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
     private volatile ScheduleIndex? _index;
+    private volatile Outage? _outage;
     private volatile string? _failure;
     private volatile string? _rejection;
     private string? _reportedObstacle;
     private long _delivered;
 
-    /// <summary>The last timestamp at which nothing was overdue, or only an obstacle held it back.</summary>
-    private long _caughtUpAt;
+    /// <summary>The last timestamp at which a delivery was committed, nothing was overdue, or only an obstacle held it back.</summary>
+    private long _progressAt;
     private int _batchRecords = MaxBatchRecords;
     private bool _isTurnOfRetries;
 
@@ -103,9 +104,13 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         };
         _indexPath = Path.Combine(folder, $"{partition.TopicId:N}-{partition.Source.Partition}.db");
         _logger = options.Logs.CreateLogger("Milena.Scheduler");
-        MarkCaughtUp();
-        _running = SupervisedLoop.Restarts(Fail).Start(RunAsync, _stopping.Token);
+        MarkProgress();
+        _running = SupervisedLoop.Restarts(RecordOutage).Start(RunAsync, _stopping.Token);
     }
+
+    /// <summary>Lasts from a failure that ends the index until the whole index is built again.</summary>
+    /// <param name="Since">The timestamp of the first failure.</param>
+    private sealed record Outage(long Since, string Reason);
 
     private long NowMs => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -113,26 +118,33 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     public ScheduleStatus ReadStatus()
     {
         var (nowMs, delivered) = (NowMs, Interlocked.Read(ref _delivered));
-        var behind = _options.Time.GetElapsedTime(Interlocked.Read(ref _caughtUpAt));
-        (long, long, long?)? counts = null;
-        var failure = _failure;
+        var idle = _options.Time.GetElapsedTime(Interlocked.Read(ref _progressAt));
+        var obstacle = _findObstacle();
         try
         {
-            counts = _index?.Count(nowMs - OverdueAfterMs);
+            if (_index?.Count(nowMs - OverdueAfterMs) is (var pending, var overdue, var postponed, var earliestMs))
+            {
+                var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
+                var rejection = postponed > 0 ? _rejection : null;
+                return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, obstacle ?? _failure ?? rejection)
+                {
+                    Stall = (obstacle ?? rejection) is null && idle < lateness ? idle : lateness,
+                };
+            }
         }
         catch (IOException e)
         {
             // The node's other metrics and reports must not fail with this index.
-            failure = e.Message;
+            return WithoutCounts(e.Message, idle);
         }
 
-        var (pending, overdue, earliestMs) = counts ?? (0, 0, null);
-        var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
-        var problem = _findObstacle() ?? failure ?? (counts is null ? "The schedules are being read." : overdue > 0 ? _rejection : null);
-        return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem)
-        {
-            Stall = counts is null || (problem is null && behind < lateness) ? behind : lateness,
-        };
+        // Deliveries from a small index are progress, but must not hide that the whole one fails again and again.
+        return _outage is { } outage
+            ? WithoutCounts(outage.Reason, _options.Time.GetElapsedTime(outage.Since))
+            : WithoutCounts(_failure ?? "The schedules are being read.", idle);
+
+        ScheduleStatus WithoutCounts(string reason, TimeSpan stall) =>
+            new(_partition.Source, Pending: 0, Overdue: 0, TimeSpan.Zero, delivered, obstacle ?? reason) { Stall = stall };
     }
 
     public async ValueTask DisposeAsync()
@@ -159,7 +171,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
 
         await reader.ReadToEndAsync(stopping);
-        (_index, _failure) = (index, null);
+        _failure = null;
+        _index = index;
+        _outage = null;
         await DeliverUntilAsync(isOver: () => false, reader, delivery, stopping);
     }
 
@@ -206,7 +220,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             var nextMs = index.NextMs();
             if (nextMs >= NowMs - OverdueAfterMs)
             {
-                MarkCaughtUp();
+                MarkProgress();
             }
 
             if (pause.IsCompleted && nextMs <= NowMs)
@@ -219,7 +233,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         while (!stopping.IsCancellationRequested && !isOver());
     }
 
-    private void MarkCaughtUp() => Interlocked.Exchange(ref _caughtUpAt, _options.Time.GetTimestamp());
+    private void MarkProgress() => Interlocked.Exchange(ref _progressAt, _options.Time.GetTimestamp());
 
     /// <summary>Finds what holds back a due schedule, and logs it once.</summary>
     private string? ReportObstacle()
@@ -232,7 +246,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
         if (obstacle is not null)
         {
-            MarkCaughtUp();
+            MarkProgress();
         }
 
         _reportedObstacle = obstacle;
@@ -267,6 +281,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         {
             index.Add(schedules.Select(schedule => (schedule.Key, (Schedule?)null)));
             index.Merge();
+            MarkProgress();
             Interlocked.Add(ref _delivered, schedules.Count);
             _batchRecords = Math.Min(MaxBatchRecords, 2 * _batchRecords);
         }
@@ -303,6 +318,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
     private Task Delay(long milliseconds, CancellationToken stopping) =>
         Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, milliseconds)), _options.Time, stopping);
+
+    private void RecordOutage(Exception error, TimeSpan pause)
+    {
+        _outage = new Outage(_outage?.Since ?? _options.Time.GetTimestamp(), error.Message);
+        Fail(error, pause);
+    }
 
     private void Fail(Exception error, TimeSpan pause)
     {

@@ -144,7 +144,7 @@ internal sealed class ScheduleIndex : IDisposable
 
     /// <param name="overdueMs">Schedules that were due before this time are overdue, and so are the postponed ones.</param>
     /// <returns>Null after the index was disposed.</returns>
-    public (long Pending, long Overdue, long? EarliestDueMs)? Count(long overdueMs)
+    public (long Pending, long Overdue, long Postponed, long? EarliestDueMs)? Count(long overdueMs)
     {
         using var held = _lock.EnterScope();
         if (_isDisposed)
@@ -152,11 +152,11 @@ internal sealed class ScheduleIndex : IDisposable
             return null;
         }
 
-        var overdue = _file.Number("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs)
-            + _file.Number("SELECT count(*) FROM by_time WHERE retry > 0");
+        var late = _file.Number("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs) ?? 0;
+        var postponed = _file.Number("SELECT count(*) FROM by_time WHERE retry > 0") ?? 0;
         long?[] earliest =
             [_file.Number("SELECT min(due) FROM by_time WHERE retry = 0"), _file.Number("SELECT min(due) FROM by_time WHERE retry > 0")];
-        return (_byTime.Count, overdue ?? 0, earliest.Min());
+        return (_byTime.Count, late + postponed, postponed, earliest.Min());
     }
 
     public void Dispose()

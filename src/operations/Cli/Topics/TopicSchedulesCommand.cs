@@ -33,6 +33,6 @@ internal static class TopicSchedulesCommand
                 new("partition", schedule => schedule.Partition),
                 new("offset", schedule => schedule.Offset),
                 new("key", schedule => Texts.Read(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
-        }, "It reads the whole topic, up to its first open transaction. A key that is not text is shown in hex.") { topic, max };
+        }, "It reads the topic up to its first open transaction, a large one several times. A key that is not text is shown in hex.") { topic, max };
     }
 }

@@ -22,7 +22,7 @@ internal sealed class OverdueSchedules : ICheck
         // A leader without an index cannot count.
         var problem = overdue > 0
             ? $"The schedule topic {topic} has {overdue} overdue {(overdue == 1 ? "record" : "records")}."
-            : $"The schedule topic {topic} delivers nothing from {Checks.Names(partitions.ConvertAll(facts => $"partition {facts.Partition}"))}.";
+            : $"The schedule topic {topic} has no index of {Checks.Names(partitions.ConvertAll(facts => $"partition {facts.Partition}"))}.";
         var remedy = reason is null
             ? "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded."
             : "Remove that cause, and deliveries continue by themselves.";

@@ -10,11 +10,13 @@ internal sealed record PendingSchedule(long DueMs, int Partition, long Offset, b
 /// <summary>Finds the pending records of a schedule topic that are due first, by reading the topic.</summary>
 /// <remarks>
 /// A pass keeps the earliest candidates, and drops the latest when it has too many. It knows all pending records before the earliest one that it has
-/// dropped. If cancels and deliveries leave too few of those, the next pass begins there.
+/// dropped. If cancels and deliveries leave too few of those, the next pass begins there, with twice the memory.
 /// </remarks>
-/// <param name="maxCandidates">Bounds the memory.</param>
-internal sealed class PendingSchedules(MilenaClient client, string topic, int maxCandidates = 50_000)
+/// <param name="firstPassBytes">The memory for the candidates of the first pass.</param>
+internal sealed class PendingSchedules(MilenaClient client, string topic, int firstPassBytes = 32 << 20)
 {
+    private const int MaxPassBytes = 256 << 20;
+
     private static readonly Comparer<PendingSchedule> Order = Comparer<PendingSchedule>.Create(static (left, right) =>
         (left.DueMs, left.Partition, left.Offset).CompareTo((right.DueMs, right.Partition, right.Offset)));
 
@@ -32,10 +34,12 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int ma
         var windows = ends.ToDictionary(end => end.Key, end => (From: 0L, To: end.Value.Offset ?? 0));
         var found = new List<PendingSchedule>();
         PendingSchedule? from = null;
+        var maxBytes = firstPassBytes;
         do
         {
-            (var pending, from) = await PassAsync(windows, from, cancellation).ConfigureAwait(false);
+            (var pending, from) = await PassAsync(windows, from, maxBytes, cancellation).ConfigureAwait(false);
             found.AddRange(pending.Take(maxCount - found.Count));
+            maxBytes = Math.Min(2 * maxBytes, MaxPassBytes);
         }
         while (from is not null && found.Count < maxCount);
         return found;
@@ -43,11 +47,12 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int ma
 
     /// <returns>The pending records from <paramref name="from"/> on and before <c>Dropped</c>, which is null if nothing was dropped.</returns>
     private async Task<(SortedSet<PendingSchedule> Pending, PendingSchedule? Dropped)> PassAsync(
-        Dictionary<int, (long From, long To)> windows, PendingSchedule? from, CancellationToken cancellation)
+        Dictionary<int, (long From, long To)> windows, PendingSchedule? from, int maxBytes, CancellationToken cancellation)
     {
         var candidates = new SortedSet<PendingSchedule>(Order);
         var byKey = new Dictionary<(int Partition, string Key), PendingSchedule>();
         PendingSchedule? dropped = null;
+        var bytes = 0;
         var reader = new WindowReader(client, topic, windows.Count, readCommitted: true);
         await using var closing = reader.ConfigureAwait(false);
         await foreach (var (record, damage) in reader.StreamAsync(windows, _ => { }, cancellation).ConfigureAwait(false))
@@ -66,6 +71,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int ma
             if (byKey.Remove(id, out var replaced))
             {
                 candidates.Remove(replaced);
+                bytes -= BytesOf(replaced);
             }
 
             if (!record.HasValue || !Schedules.TryFindDue(record.Headers, record.Timestamp, out var dueMs))
@@ -78,16 +84,21 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int ma
             {
                 candidates.Add(schedule);
                 byKey[id] = schedule;
+                bytes += BytesOf(schedule);
             }
 
-            if (candidates.Count > maxCandidates)
+            while (bytes > maxBytes && candidates.Count > 1)
             {
                 dropped = candidates.Max!;
                 candidates.Remove(dropped);
                 byKey.Remove((dropped.Partition, Convert.ToBase64String(dropped.Key)));
+                bytes -= BytesOf(dropped);
             }
         }
 
         return (candidates, dropped);
     }
+
+    /// <summary>A candidate has its key as bytes and as Base64, and a place in two collections.</summary>
+    private static int BytesOf(PendingSchedule schedule) => 200 + (4 * schedule.Key.Length);
 }

@@ -143,6 +143,18 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
 
         await LimitAsync(topic.Target, maxBytes: 10_000);
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
+
+        // A record that an open transaction holds back is not blamed on the old rejection, and has not stalled since its time in the past.
+        await topic.SetAsync(Paused, "true");
+        await Client.ScheduleAsync(topic.Name, "held", "small", Now.AddDays(-1));
+        await topic.StatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
+        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic.Name });
+        var transaction = await producer.BeginTransactionAsync();
+        await producer.CancelScheduleByIdAsync(topic.Name, "other");
+        await topic.SetAsync(Paused, "false");
+        var held = await topic.StatusAsync(node.Node, status => status is { Overdue: 1, Problem: null });
+        Assert.True(held.Stall < held.Lateness);
+        await transaction.AbortAsync();
     }
 
     [Fact]

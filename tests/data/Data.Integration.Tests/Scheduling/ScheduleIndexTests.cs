@@ -49,7 +49,8 @@ public sealed class ScheduleIndexTests : IDisposable
             AssertFirst(ordered.Where(entry => entry.RetryMs > 0 && entry.RetryMs <= nowMs), retries);
             Assert.Equal(ordered.Min(entry => entry.RetryMs > 0 ? entry.RetryMs : entry.Schedule.DueMs), _index.NextMs());
             var overdue = ordered.Count(entry => entry.RetryMs > 0 || entry.Schedule.DueMs < nowMs);
-            Assert.Equal((model.Count, overdue, ordered.Min(entry => entry.Schedule.DueMs)), _index.Count(nowMs));
+            var postponed = ordered.Count(entry => entry.RetryMs > 0);
+            Assert.Equal((model.Count, overdue, postponed, ordered.Min(entry => entry.Schedule.DueMs)), _index.Count(nowMs));
 
             foreach (var schedule in due.Concat(retries).Where(_ => random.Next(4) == 0))
             {

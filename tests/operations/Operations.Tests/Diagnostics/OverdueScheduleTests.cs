@@ -24,7 +24,7 @@ public sealed class OverdueScheduleTests
             "The schedule topic later has 6 overdue records. Its target is away.",
             Assert.Single(Check(late, late with { Partition = 1, Problem = "Its target is away" })).Problem);
         Assert.Equal(
-            "The schedule topic later delivers nothing from partition 0. The disk is full.",
+            "The schedule topic later has no index of partition 0. The disk is full.",
             Assert.Single(Check(late with { Overdue = 0, Problem = "The disk is full." })).Problem);
 
         static IEnumerable<Finding> Check(params ScheduleFacts[] partitions) => new OverdueSchedules().Check(new Facts
@@ -87,9 +87,9 @@ public sealed class OverdueScheduleTests
             model[key] = (dueMs, position.Partition, position.Offset);
         }
 
-        foreach (var (candidates, count) in new[] { (100, 100), (8, 100), (8, 10) })
+        foreach (var (bytes, count) in new[] { (100_000, 100), (1000, 100), (1000, 10) })
         {
-            var listed = await new PendingSchedules(client, "later", candidates).ReadAsync(count, Wait.Token());
+            var listed = await new PendingSchedules(client, "later", bytes).ReadAsync(count, Wait.Token());
             Assert.Equal(
                 model.OrderBy(entry => entry.Value).Take(count).Select(entry => (entry.Key, entry.Value)),
                 listed.Select(schedule => (Encoding.UTF8.GetString(schedule.Key), (schedule.DueMs, schedule.Partition, schedule.Offset))));
