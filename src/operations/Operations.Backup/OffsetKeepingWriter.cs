@@ -85,6 +85,13 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     /// <param name="timestampMs">For batches without records. A segment without any timestamp would hold retention up after each restart.</param>
     private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
     {
+        // The last batch covers a short gap itself, because some clients fail on a fetch without any record.
+        if (_batch is not null && offset > _next && offset - _batch.BaseOffset <= MaxOffsetsPerBatch)
+        {
+            _batch.Skip((int)(offset - _next));
+            _next = offset;
+        }
+
         await FlushAsync(cancellation).ConfigureAwait(false);
         while (_next < offset)
         {

@@ -148,7 +148,9 @@ internal sealed class LeaderAppends(
         }
         else
         {
-            Reject(append, ErrorCode.OffsetOutOfRange, $"The batch begins at offset {offset}, and the log ends at {log.LogEndOffset}.");
+            Reject(
+                append, ErrorCode.OffsetOutOfRange,
+                $"The batch begins at offset {offset}, and the log ends at {log.LogEndOffset}. Another client may have written to the partition.");
         }
 
         static (long, short, int, long, long) IdentityOf(in RecordBatchHeader batch) =>
