@@ -100,6 +100,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
             .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
         (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+        var unfinished = (await FindUnfinishedAsync(topics.Where(topic => existing.ContainsKey(topic.Name)), notes, cancellation)
+            .ConfigureAwait(false)).ConvertAll(topic => ToCreate(topic, options.Settings, brokers, notes));
         var groups = new GroupRestore(_admin, notes);
         var restored = 0;
         var records = topics.Sum(topic => topic.Partitions.Sum(partition => partition.Records));
@@ -141,7 +143,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                     await WriteAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
                 }
             }).ConfigureAwait(false);
-            var settled = created.Values.ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, keyTopics));
+            var settled = created.Values.Concat(unfinished)
+                .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, keyTopics));
             (await _admin.AlterConfigsAsync(settled, cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
             restored = await groups.CommitAsync(cancellation).ConfigureAwait(false);
             if (!options.TopicsOnly)
@@ -239,6 +242,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return append || filled.Count == 0
             ? existing
             : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+    }
+
+    /// <summary>The topics that an interrupted restore has created. They are known by the size limit that <see cref="Receiving"/> sets.</summary>
+    private async Task<List<BackupTopic>> FindUnfinishedAsync(IEnumerable<BackupTopic> existing, List<string> notes, CancellationToken cancellation)
+    {
+        var byResource = existing.ToDictionary(topic => ConfigResource.Topic(topic.Name));
+        // A topic that the user may not describe keeps its settings.
+        var described = await _admin.DescribeConfigsAsync(byResource.Keys, [LargestBatch], cancellation: cancellation).ConfigureAwait(false);
+        var unfinished = described.Values.Where(topic => topic.Value.GetValueOrDefault(LargestBatch)?.Value == $"{Producing.MaxRequestBytes}")
+            .Select(topic => byResource[topic.Key]).ToList();
+        notes.AddRange(unfinished.Select(topic => $"The topic '{topic.Name}' is left from an interrupted restore, and gets its final settings."));
+        return unfinished;
     }
 
     /// <summary>The topic with its final settings.</summary>

@@ -124,7 +124,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(offsets.Length, (await RestoreAsync(client, All)).Records);
 
         var expected = await DescribeAsync(Source, Topic);
-        Assert.Equal(LongAgo.ToUnixTimeMilliseconds(), LastBatchOf(clusters.Source, partition).MaxTimestamp);
+        Assert.Equal(LongAgo.ToUnixTimeMilliseconds(), BatchAt(clusters.Source, partition, offsets[3] - 1).MaxTimestamp);
+        Assert.Equal(2, BatchAt(clusters.Source, partition, offsets[^1] + 9).RecordCount);
         Assert.Equal(offsets[3], (await cluster.Client.Keys.ReadLatestAsync<string, string>(Topic, Keys[0])).Version);
         Assert.Equal(expected, await DescribeAsync(cluster.Client, Topic));
         var before = (await admin.DescribeTopicAsync(Topic)).Partitions[0];
@@ -172,6 +173,29 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
                 throw new InvalidOperationException("The restore is interrupted.");
             }
         }
+    }
+
+    [Fact]
+    public async Task A_topic_that_an_interrupted_restore_has_left_empty_gets_its_final_settings()
+    {
+        const string Topic = "unfinished-restored";
+        await Source.Admin.CreateTopicAsync(Topic, 1, configs: Indexed(("max.message.bytes", "20000")));
+        await Source.Keys.AppendAsync(Topic, Keys[0], KeyVersion.None, "value");
+        await BackUpAsync(Topic);
+        var transport = new WatchedTransport
+        {
+            Responded = (key, _) => key == ApiKey.InitProducerId ? Task.FromException(new InvalidOperationException()) : Task.CompletedTask,
+        };
+        await using var client = MilenaClient.Connect(transport, clusters.Own.BootstrapServers);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => RestoreAsync(client, All));
+        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+
+        var result = await RestoreAsync(Own, All);
+
+        Assert.Contains("interrupted", Assert.Single(result.Notes), StringComparison.Ordinal);
+        await clusters.Own.WaitForMetadataAsync(Wait.Token());
+        Assert.Equal("20000", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)))["max.message.bytes"].Value);
+        Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Own, Topic));
     }
 
     [Fact]
@@ -251,10 +275,10 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     private static ConsumedRecord<byte[], byte[]> RecordAt(TopicPartition partition, long offset, string key) =>
         new(partition.Topic, partition.Partition, offset, LongAgo, Encoding.UTF8.GetBytes(key), "value"u8.ToArray(), []);
 
-    private static RecordBatchHeader LastBatchOf(MilenaTestBroker broker, TopicPartition partition)
+    private static RecordBatchHeader BatchAt(MilenaTestBroker broker, TopicPartition partition, long offset)
     {
         var log = broker.RunningNodes().Single().Replicas.Find(partition)!.Log;
-        using var slice = log.Read(log.LogEndOffset - 1, log.LogEndOffset, maxBytes: 0, atLeastOneBatch: true, out _);
+        using var slice = log.Read(offset, log.LogEndOffset, maxBytes: 0, atLeastOneBatch: true, out _);
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(slice!.ToArray(), out var header));
         return header;
     }
