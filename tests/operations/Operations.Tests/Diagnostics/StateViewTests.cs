@@ -23,7 +23,7 @@ public sealed class StateViewTests
         [
             "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade", "partition cancel", "partition elect",
             "partition move", "partition moves", "partition reassign", "topic alter", "topic create", "topic delete", "topic empty",
-            "login", "logout",
+            "topic schedules", "login", "logout",
             "connect apply", "connect config", "connect delete", "connect install", "connect list", "connect pause", "connect preview",
             "connect remove", "connect restart", "connect resume", "connect search", "connect standalone", "connect stop", "group delete",
             "group reset", "mirror back", "mirror change", "mirror drill", "mirror pause", "mirror resume", "mirror start", "mirror stop",
