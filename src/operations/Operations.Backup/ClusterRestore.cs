@@ -250,7 +250,9 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var byResource = existing.ToDictionary(topic => ConfigResource.Topic(topic.Name));
         // A topic that the user may not describe keeps its settings.
         var described = await _admin.DescribeConfigsAsync(byResource.Keys, [LargestBatch], cancellation: cancellation).ConfigureAwait(false);
-        var unfinished = described.Values.Where(topic => topic.Value.GetValueOrDefault(LargestBatch)?.Value == $"{Producing.MaxRequestBytes}")
+        var unfinished = described.Values
+            .Where(topic => topic.Value.GetValueOrDefault(LargestBatch) is { Source: ConfigSource.Topic } limit
+                && limit.Value == $"{Producing.MaxRequestBytes}")
             .Select(topic => byResource[topic.Key]).ToList();
         notes.AddRange(unfinished.Select(topic => $"The topic '{topic.Name}' is left from an interrupted restore, and gets its final settings."));
         return unfinished;
