@@ -68,12 +68,13 @@ public sealed class VectorPathTests
         }
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("SELECT count(*) FROM items")]
     [InlineData("SELECT mode, sum(price * (1 - price)), avg(n), max(price) FROM items WHERE n % 7 < 5 AND mode LIKE 'M%' GROUP BY mode")]
     [InlineData("SELECT x.mode, count(*) FILTER (WHERE y.mode IN ('M1', 'M2')) FROM items x, few y WHERE x.n = y.n GROUP BY 1")]
     public async Task Usual_queries_make_no_object_for_a_row(string query)
     {
+        Skip.IfNot(Checkout.Configuration == "Release", "A Debug build allocates where a Release build does not.");
         const int count = 40_000;
         using var logs = new MemoryLogs();
         logs.Fill("items", ItemsOf(count));
