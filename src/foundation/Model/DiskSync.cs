@@ -4,12 +4,20 @@ using Microsoft.Win32.SafeHandles;
 namespace Milena.Model;
 
 /// <summary>Makes files and their names survive a power cut.</summary>
-/// <remarks>On Linux, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails. It cannot sync a folder.</remarks>
+/// <remarks>
+/// On Unix, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails, and it cannot sync a folder. A failed sync never
+/// counts as a <see cref="Shortage"/>, even on a full disk: the system may have dropped the bytes, and a second sync would succeed without them.
+/// </remarks>
 internal static partial class DiskSync
 {
     private const int ReadOnly = 0;
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
+
+    // The numbers of macOS: F_FULLFSYNC, ENOTTY and ENOTSUP.
+    private const int FullSync = 51;
+    private const int NoSuchControl = 25;
+    private const int NotSupported = 45;
 
     /// <exception cref="IOException">The bytes may not be on the disk.</exception>
     public static void SyncFile(FileStream file)
@@ -22,19 +30,19 @@ internal static partial class DiskSync
     /// <exception cref="IOException">The bytes may not be on the disk.</exception>
     public static void SyncFile(SafeFileHandle file)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsWindows())
         {
-            RandomAccess.FlushToDisk(file);
+            SyncOnWindows(file);
             return;
         }
 
-        while (SyncData(file) != 0)
+        while (SyncContent(file) != 0)
         {
             ThrowUnlessInterrupted("A sync failed");
         }
     }
 
-    /// <exception cref="IOException">The folder cannot be opened or synced. Its <c>HResult</c> is the system's error number.</exception>
+    /// <exception cref="IOException">The folder cannot be opened or synced.</exception>
     public static void SyncFolder(string path)
     {
         // Windows has no such call, and its file systems journal names themselves.
@@ -46,15 +54,46 @@ internal static partial class DiskSync
         int descriptor;
         while ((descriptor = Open(path, ReadOnly)) < 0)
         {
-            ThrowUnlessInterrupted($"Cannot open the folder '{path}' to sync it");
+            var error = Marshal.GetLastPInvokeError();
+            if (error != Interrupted)
+            {
+                throw new IOException($"Cannot open the folder '{path}' to sync it: {Marshal.GetPInvokeErrorMessage(error)}.", error);
+            }
         }
 
         using var folder = new SafeFileHandle(descriptor, ownsHandle: true);
         // Some network file systems have no sync for folders, and say so with EINVAL.
-        while (Sync(folder) != 0 && Marshal.GetLastPInvokeError() != InvalidArgument)
+        while (SyncToMedium(folder) != 0 && Marshal.GetLastPInvokeError() != InvalidArgument)
         {
             ThrowUnlessInterrupted($"Cannot sync the folder '{path}'");
         }
+    }
+
+    private static void SyncOnWindows(SafeFileHandle file)
+    {
+        try
+        {
+            RandomAccess.FlushToDisk(file);
+        }
+        catch (IOException error) when (error.IsShortage())
+        {
+            throw new IOException($"A sync failed: {error.Message}");
+        }
+    }
+
+    private static int SyncContent(SafeFileHandle file) => OperatingSystem.IsLinux() ? SyncData(file) : SyncToMedium(file);
+
+    /// <summary>On macOS, <c>fsync</c> leaves the bytes in the drive's cache. It serves only file systems that lack the full sync.</summary>
+    private static int SyncToMedium(SafeFileHandle file)
+    {
+        if (!OperatingSystem.IsMacOS())
+        {
+            return Sync(file);
+        }
+
+        var result = Control(file, FullSync);
+        var isUnsupported = result != 0 && Marshal.GetLastPInvokeError() is InvalidArgument or NoSuchControl or NotSupported;
+        return isUnsupported ? Sync(file) : result;
     }
 
     private static void ThrowUnlessInterrupted(string failure)
@@ -62,12 +101,15 @@ internal static partial class DiskSync
         var error = Marshal.GetLastPInvokeError();
         if (error != Interrupted)
         {
-            throw new IOException($"{failure}: {Marshal.GetPInvokeErrorMessage(error)}.", error);
+            throw new IOException($"{failure}: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
     }
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeFileHandle descriptor, int command);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Sync(SafeFileHandle descriptor);
