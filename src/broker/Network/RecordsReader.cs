@@ -14,10 +14,22 @@ internal static class RecordsReader
             : new ValueTask<int>(ReadFromDiskAsync(source, position, destination, onDiskThread));
 
     /// <returns>Bytes that could be read without waiting for the disk; perhaps 0.</returns>
-    public static int ReadCached(IRecordsSource source, int position, Span<byte> destination) =>
-        source.IsInMemory ? source.Read(position, destination)
-        : source.TryGetFile(out var file, out var start) ? CachedFile.Read(file, start + position, destination)
-        : 0;
+    public static int ReadCached(IRecordsSource source, int position, Span<byte> destination)
+    {
+        if (source.IsInMemory)
+        {
+            return source.Read(position, destination);
+        }
+
+        if (!source.TryGetFile(out var file, out var start))
+        {
+            return 0;
+        }
+
+        var read = CachedFile.Read(file, start + position, destination);
+        source.ReleaseFile();
+        return read;
+    }
 
     private static async Task<int> ReadFromDiskAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
     {

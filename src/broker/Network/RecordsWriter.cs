@@ -45,19 +45,20 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
     /// <returns>Bytes sent; fewer than all where the system cannot send that file.</returns>
     private async ValueTask<int> SendFromFileAsync(IRecordsSource source)
     {
-        if (!socket.CanSendFiles || !source.TryGetFile(out var file, out var position))
+        if (!socket.CanSendFiles)
         {
             return 0;
         }
 
         await buffer.FlushAsync(more: true);
         var sent = 0;
-        while (sent < source.Length)
+        while (sent < source.Length && source.TryGetFile(out var file, out var position))
         {
             var length = Math.Min(source.Length - sent, MaxFileBytes);
             var (sending, taken) = CachedFile.Holds(file, position + sent, length)
                 ? socket.SendFile(file, position + sent, length)
                 : await SendFromDiskAsync(file, position + sent, length);
+            source.ReleaseFile();
             switch (sending)
             {
                 case SendFileResult.Refused:

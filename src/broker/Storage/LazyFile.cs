@@ -81,14 +81,17 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     public void Evict(long position, long length) => Use(file => file.Evict(position, length));
 
     /// <summary>Opens the file if it is closed, and keeps it open until <see cref="Release"/>.</summary>
-    public IDiskFile Hold()
+    public IDiskFile Hold() => HoldIfOpen() ?? OpenAndHold();
+
+    /// <summary>Like <see cref="Hold"/>; null if the file is closed.</summary>
+    public IDiskFile? HoldIfOpen()
     {
         if (!_usedOfLate) _usedOfLate = true;
         for (var holders = Volatile.Read(ref _holders); holders >= 0; holders = Volatile.Read(ref _holders))
         {
             if (Interlocked.CompareExchange(ref _holders, holders + 1, holders) == holders) return _file!;
         }
-        return OpenAndHold();
+        return null;
     }
 
     public void Release()

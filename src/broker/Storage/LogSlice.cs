@@ -5,22 +5,25 @@ using Milena.Protocol;
 namespace Milena.Storage;
 
 /// <summary>A range of log bytes that a reader holds: consecutive batches as they are in the file. The last batch may be incomplete.</summary>
-/// <remarks>The segment's file stays readable until <see cref="Dispose"/>, even if retention deletes the segment meanwhile.</remarks>
+/// <remarks>
+/// The bytes stay readable until <see cref="Dispose"/>, even if retention deletes the segment meanwhile. A slice holds no descriptor, because one
+/// response may have more slices than the process has descriptors. So a read can fail once the log is closed.
+/// </remarks>
 public sealed class LogSlice : IRecordsSource
 {
     private readonly LogSegments _segments;
-    private readonly IDiskFile _file;
+    private readonly LazyFile _file;
     private readonly int _position;
     private readonly BufferedRange? _buffered;
     private Segment? _segment;
+    private IDiskFile? _heldFile;
 
     internal LogSlice(LogSegments segments, Segment segment, int position, int length, BufferedRange? buffered = null)
     {
         _buffered = buffered;
         _segments = segments;
         _segment = segment;
-        // Keep the file open until Dispose, because the log's folder may be renamed meanwhile.
-        _file = segment.File.Hold();
+        _file = segment.File;
         _position = position;
         Length = length;
     }
@@ -54,9 +57,16 @@ public sealed class LogSlice : IRecordsSource
     public bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
     {
         ObjectDisposedException.ThrowIf(_segment is null, this);
-        file = _file.Handle;
+        _heldFile ??= _file.HoldIfOpen();
+        file = _heldFile?.Handle;
         start = _position;
+        if (file is null) ReleaseFile();
         return file is not null;
+    }
+
+    public void ReleaseFile()
+    {
+        if (Interlocked.Exchange(ref _heldFile, null) is not null) _file.Release();
     }
 
     public byte[] ToArray()
@@ -71,7 +81,7 @@ public sealed class LogSlice : IRecordsSource
         var segment = Interlocked.Exchange(ref _segment, null);
         if (segment is null) return;
         _buffered?.Buffer.Dispose();
-        segment.File.Release();
+        ReleaseFile();
         _segments.Release(segment);
     }
 }

@@ -46,7 +46,7 @@ internal sealed class Segment
     public TimeIndex Times { get; }
     public TransactionIndex Transactions { get; }
 
-    /// <summary>The file with the records. It stays open at least during each operation, and while a reader holds it.</summary>
+    /// <summary>The file with the records. It stays open at least during each operation.</summary>
     public LazyFile File { get; }
     public string Path => File.Path;
     public ReadPositions ReadPositions => _readPositions;

@@ -56,12 +56,17 @@ public interface IRecordsSource : IDisposable
     int Read(int position, Span<byte> destination);
 
     /// <summary>Gets the file that holds the bytes, so that the operating system can send them without a copy (sendfile).</summary>
-    /// <param name="file">Open until the source is disposed, which must not happen before the last use.</param>
+    /// <param name="file">Open until <see cref="ReleaseFile"/> or the source's disposal, which must not happen before the last use.</param>
     /// <param name="start">Where the source's first byte is in the file.</param>
     bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
     {
         (file, start) = (null, 0);
         return false;
+    }
+
+    /// <summary>Lets the file of <see cref="TryGetFile"/> be closed, so that a response holds no descriptor while it waits for its client.</summary>
+    void ReleaseFile()
+    {
     }
 }
 

@@ -109,6 +109,8 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
             return found;
         }
 
+        public void ReleaseFile() => slice.ReleaseFile();
+
         public void Dispose() => slice.Dispose();
     }
 }

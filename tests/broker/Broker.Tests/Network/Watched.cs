@@ -34,6 +34,8 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
         return showsFile && inner.TryGetFile(out file, out start);
     }
 
+    public void ReleaseFile() => inner.ReleaseFile();
+
     public async Task DisposedAsync()
     {
         try
