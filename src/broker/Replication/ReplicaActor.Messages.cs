@@ -175,4 +175,7 @@ public sealed partial class ReplicaActor
     /// <param name="Reply">False if nothing was done, or the disk failed.</param>
     internal sealed record ChangeLog(Log Log, Action<Log> Change, int? TakeoverEpoch, TaskCompletionSource<bool> Reply)
         : INoSerializationVerificationNeeded;
+
+    /// <summary>A shortage may have interrupted the replica's log.</summary>
+    internal sealed record LogInterrupted : INoSerializationVerificationNeeded, Akka.Event.IDeadLetterSuppression;
 }

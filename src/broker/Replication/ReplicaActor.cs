@@ -14,6 +14,7 @@ namespace Milena.Replication;
 /// <remarks>
 /// The only writer of its log. It appends directly in its handler: Akka persists only <see cref="ReplicaFact"/> events, never record bytes. A disk
 /// error takes the replica offline, and with it the other replicas of that log directory. They return KAFKA_STORAGE_ERROR until the node restarts.
+/// If a shortage interrupts the log, the actor stops, and the manager starts another one when it has reopened the log.
 /// <para>
 /// The actor chooses the next <see cref="ReplicaState"/>, and passes all other work to the classes in the folder <c>Roles</c>. They run only in its
 /// handlers, and each uses only those that are created before it.
@@ -115,6 +116,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             case StoreEnds store: ResumeAssignment(_tierRecovery.OnStoreEnds(store.End)); break;
             case Move move: RunSuspended(OnMoveAsync, move); return;
             case GoOffline failed: OnGoOffline(failed); break;
+            case LogInterrupted: OnLogInterrupted(); break;
             case Retire retire: OnRetire(retire); break;
             default: Unhandled(message); return;
         }
@@ -150,22 +152,36 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
-        if (_replica.Log.Failure is not null || _host.LogDirectories.IsOffline(DirectoryPath))
+        if (cause.IsShortage()) _host.ShortageWarnings.Report(cause);
+        else _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
+        if (_role.HasDiskFailed)
         {
             _retention.FailPersistingMove(ErrorCode.KafkaStorageError);
             _role.GoOffline();
             return;
         }
 
-        // The disk works: the log was just deleted or moved, or no file descriptor was left. The controller does not replace a replica whose
-        // directory works, so stop instead of going offline. If the replica is still needed, a new actor starts with the current log.
+        // The disk works: the log was just deleted or moved, or has met a shortage.
+        StopForRestart();
+    }
+
+    /// <summary>
+    /// The controller does not replace a replica whose directory works, so it must not go offline. If the replica is still needed, a new actor
+    /// starts with the current log.
+    /// </summary>
+    private void StopForRestart()
+    {
         Context.Stop(Self);
-        if (_replica.Leadership == Leadership.None && _host.Metadata.PartitionOf(_replica.Id) is null)
-        {
-            // The topic was deleted before this replica had a role. A new topic with its name waits until the manager has removed the folder.
-            _host.Directory.AnnounceStartFailed(_replica.Id);
-        }
+        // The manager waits for the first role before it reopens the log, or deletes it for a new topic with this name.
+        if (_replica.Leadership == Leadership.None) _host.Directory.AnnounceStartFailed(_replica.Id);
+    }
+
+    private void OnLogInterrupted()
+    {
+        if (!_host.LogDirectories.MustReopen(_replica.Log)) return;
+        _logger.Warning("{0} is opened again, because a shortage has interrupted a change: {1}",
+            _replica.TopicPartition, _replica.Log.Failure!.Message);
+        StopForRestart();
     }
 
     private static Log OpenLog(ReplicaHost host, ReplicaId id)
@@ -185,6 +201,12 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     {
         var registration = assign.Registration;
         if (_role.IsOffline || registration.LeaderEpoch < _role.Epoch) return;
+        if (_host.LogDirectories.MustReopen(_replica.Log))
+        {
+            StopForRestart();
+            return;
+        }
+
         var isElected = registration.Leader == _replica.Id.BrokerId;
 
         if (_replica.Leadership is { Leader: >= 0 and var former, IsLeader: false } && former != registration.Leader && former != _host.BrokerId)

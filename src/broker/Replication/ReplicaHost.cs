@@ -48,7 +48,8 @@ public sealed class ReplicaHost : IDisposable
             () => long.Parse(configs.BrokerValue(metadata.Current, DiskReserve.Setting)!, CultureInfo.InvariantCulture),
             path => TellAll(path, ReplicaActor.DiskSpaceFreed.Instance),
             logger);
-        Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, logger);
+        ShortageWarnings = new ShortageWarnings(time, logger);
+        Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, ShortageWarnings, logger);
         Lost = new LostReplicas(brokerId, directories, metadata, logger);
         Contact = new ControllerContact(time, Settings.Timeouts);
         Followers = FollowerLiveness.Of(Settings, time);
@@ -75,6 +76,7 @@ public sealed class ReplicaHost : IDisposable
         }
 
         directories.Failed += OnDirectoryFailed;
+        directories.Interrupted += partition => Find(partition)?.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
         directories.Damaged += log => Find(log.TopicPartition)?.Actor.Tell(ReplicaActor.RepairDue.Instance, ActorRefs.NoSender);
     }
 
@@ -140,6 +142,8 @@ public sealed class ReplicaHost : IDisposable
 
     internal LostReplicas Lost { get; }
 
+    internal ShortageWarnings ShortageWarnings { get; }
+
     /// <summary>Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the wall clock.</summary>
     internal long NowMs => (long)Time.GetElapsedTime(_started).TotalMilliseconds;
 
@@ -191,6 +195,15 @@ public sealed class ReplicaHost : IDisposable
         _compaction.Start();
         Repairs.Scrubber.Start();
         Tiers?.Start();
+    }
+
+    /// <summary>Asks the controller to go on without a replica that cannot write for now, if others are in sync.</summary>
+    internal void StepDown(ReplicaId id)
+    {
+        if (Metadata.RegistrationOf(id) is { Isr.Length: > 1 } registration && registration.Isr.Contains(BrokerId))
+        {
+            _ = Assignments.SubmitAsync(id, DirectoryIds.NoSpace);
+        }
     }
 
     /// <summary>Applies the broker-wide settings. Called for the first metadata image and whenever settings change.</summary>

@@ -108,4 +108,10 @@ internal static partial class ReplicationEvents
 
     [LoggerMessage(30, LogLevel.Error, "{TopicPartition}: the key index has failed")]
     public static partial void KeyIndexFailed(ILogger logger, TopicPartition topicPartition, Exception error);
+
+    [LoggerMessage(40, LogLevel.Warning, "Work on logs fails until a shortage ends (failures since the last such line: {Failures}). {Reason}")]
+    public static partial void ResourceIsShort(ILogger logger, int failures, string reason);
+
+    [LoggerMessage(41, LogLevel.Warning, "{TopicPartition}: the move to another log directory begins again: {Reason}")]
+    public static partial void MoveStartsOver(ILogger logger, TopicPartition topicPartition, string reason);
 }

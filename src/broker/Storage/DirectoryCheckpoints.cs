@@ -195,8 +195,18 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
             var next = new Dictionary<TopicPartition, long>(_written?.Count ?? 0);
             foreach (var (partition, offset) in offsets) next[partition] = offset;
             _isOwn = false;
-            _file.Write(next.GroupBy(entry => entry.Key.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .SelectMany(topic => topic.OrderBy(entry => entry.Key.Partition)));
+            try
+            {
+                _file.Write(next.GroupBy(entry => entry.Key.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                    .SelectMany(topic => topic.OrderBy(entry => entry.Key.Partition)));
+            }
+            catch
+            {
+                // The file has the old offsets or the new ones. Assume the higher of each, so that none that must be lowered or removed is missed.
+                foreach (var (partition, offset) in Offsets) next[partition] = Math.Max(offset, next.GetValueOrDefault(partition));
+                _written = next;
+                throw;
+            }
             _written = next;
             _isOwn = true;
         }

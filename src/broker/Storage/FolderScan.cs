@@ -4,8 +4,9 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>The folders of a log directory, classified by their names.</summary>
+/// <param name="Partitions">The path of each partition's folder.</param>
 internal sealed record FolderScan(
-    ImmutableArray<TopicPartition> Partitions,
+    IReadOnlyDictionary<TopicPartition, string> Partitions,
     ImmutableArray<string> Futures,
     ImmutableArray<string> ToDelete,
     ImmutableArray<string> Stray,
@@ -13,12 +14,13 @@ internal sealed record FolderScan(
 {
     public static FolderScan Take(IDisk disk, string directory)
     {
-        var partitions = ImmutableArray.CreateBuilder<TopicPartition>();
+        var partitions = new Dictionary<TopicPartition, string>();
         var futures = ImmutableArray.CreateBuilder<string>();
         var toDelete = ImmutableArray.CreateBuilder<string>();
         var stray = ImmutableArray.CreateBuilder<string>();
         var unknown = ImmutableArray.CreateBuilder<string>();
-        foreach (var folder in disk.Folders(directory).Order(StringComparer.Ordinal))
+        // A numbered folder comes before a plain one of its partition, which only a version that does not know numbered folders can have added.
+        foreach (var folder in disk.Folders(directory).Order(StringComparer.Ordinal).OrderBy(HasPlainName))
         {
             var name = Path.GetFileName(folder);
             if (LogFiles.IsMarked(name, LogFiles.DeletedFolderSuffix)) toDelete.Add(folder);
@@ -26,8 +28,12 @@ internal sealed record FolderScan(
             else if (!LogFiles.TryParseFolder(name, out var partition, out var isFuture)) unknown.Add(folder);
             else if (isFuture) futures.Add(folder);
             // The metadata log is opened by the metadata quorum, not by the log directory.
-            else if (partition.Topic != TopicNames.ClusterMetadata) partitions.Add(partition);
+            else if (partition.Topic == TopicNames.ClusterMetadata) continue;
+            else if (partitions.ContainsKey(partition)) stray.Add(folder);
+            else partitions.Add(partition, folder);
         }
-        return new FolderScan(partitions.ToImmutable(), futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());
+        return new FolderScan(partitions, futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());
     }
+
+    private static bool HasPlainName(string folder) => TopicPartition.TryParse(Path.GetFileName(folder), out _);
 }

@@ -24,6 +24,9 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     private bool _writable;
     private int _persisted;
 
+    // After a failed write, the file may hold a part of the entries that follow the persisted ones.
+    private bool _mayHaveTornEnd;
+
     // True while a lost index is rebuilt. The file's length is then not a multiple of the entry size, so that after a crash the next process does not
     // mistake the partial index for a complete one.
     private bool _isPart;
@@ -81,9 +84,9 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             // New entries go to a new array, so that a reader can finish with the old one.
             _tail = count > _tail.First ? Copy(_tail, _tail.First, count, capacity: count - _tail.First) : ReadTail(count);
             _writable = true;
-            if (_persisted <= count) return;
-            _file.SetLength((long)count * entryBytes);
-            _persisted = count;
+            if (_persisted <= count && !_mayHaveTornEnd) return;
+            _persisted = Math.Min(_persisted, count);
+            _file.SetLength((long)_persisted * entryBytes);
         }
     }
 
@@ -158,8 +161,10 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             if (_persisted < count || (_writable && !mayBeMissing && !disk.FileExists(Path)))
             {
                 if (_isPart && !isWhole) _file.SetLength(((long)count * entryBytes) + 1);
+                _mayHaveTornEnd = true;
                 _file.Write(
                     (long)_persisted * entryBytes, tail.Entries.AsSpan((_persisted - tail.First) * entryBytes, (count - _persisted) * entryBytes));
+                _mayHaveTornEnd = false;
                 _persisted = count;
             }
             if (_isPart && isWhole)

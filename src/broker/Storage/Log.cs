@@ -7,10 +7,11 @@ namespace Milena.Storage;
 /// <remarks>
 /// Only one writer at a time (the replica's actor) may change the log. Concurrently, any thread may use <see cref="Read"/>, the lookups, offsets and
 /// sizes, <see cref="Flush"/> and slices. Bad requests get an <see cref="ErrorCode"/>. A disk error is reported to the environment's error sink; from
-/// then on the log throws <see cref="LogIOException"/> and must be opened again.
+/// then on the log throws <see cref="LogIOException"/> and must be opened again. A shortage throws it too, and fails only that
+/// call unless the log <see cref="IsInterrupted"/>.
 /// <para>This class is the contract. The classes that its constructor creates do the work; each uses only those that are created before it.</para>
 /// </remarks>
-public sealed class Log : IDisposable
+public sealed partial class Log : IDisposable
 {
     /// <summary>
     /// A value for the <c>entry</c> of <see cref="Append"/>: the caller guarantees that the transaction is open, so it is not checked.
@@ -81,7 +82,7 @@ public sealed class Log : IDisposable
     /// <summary>What opening the log repaired.</summary>
     public RecoveryReport Recovery { get; }
 
-    /// <summary>The disk error that made this log unusable; null while it works.</summary>
+    /// <summary>The disk error or interruption that made this log unusable; null while it works.</summary>
     public Exception? Failure => _folder.Failure;
 
     /// <summary>Bytes of all segments' records.</summary>
@@ -99,43 +100,7 @@ public sealed class Log : IDisposable
     internal bool HasStartToCheckpoint => LogStartOffset > 0 || Volatile.Read(ref _checkpointedStartOffset) > 0;
     internal int Repairs => _repair.Count;
 
-    // Opening and closing
-
-    /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>
-    /// <param name="folder">Named <c>topic-partition</c>, or as <see cref="LogFiles.FutureFolder"/>.</param>
-    /// <exception cref="LogIOException">The disk failed; the error was reported to the error sink.</exception>
-    public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery) =>
-        Open(folder, settings, environment, recovery, replaced: null);
-
-    /// <param name="replaced">
-    /// A log with the same records that is no longer written. Its producer state is taken over, because it is more complete than that in the files.
-    /// </param>
-    internal static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery, Log? replaced)
-    {
-        folder = Path.GetFullPath(folder);
-        if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var topicPartition, out _))
-        {
-            throw new ArgumentException($"'{folder}' is no partition's folder.", nameof(folder));
-        }
-        var loader = new LogLoader(folder, settings, environment, recovery);
-        try
-        {
-            var loaded = loader.Load();
-            if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers.States };
-            var log = new Log(new LogFolder(folder, topicPartition, settings, environment), loaded, recovery);
-            log.ReportRecovery();
-            // The checkpoints that prove a loss are lowered next. The recovery point may also rise, and the next start then trusts the summary.
-            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary) log._completeness.WriteSummary();
-            return log;
-        }
-        catch (Exception error) when (error.IsDiskError())
-        {
-            loader.Abandon();
-            if (error is LogIOException) throw;
-            environment.Errors.DiskFailed(Path.GetDirectoryName(folder)!, error);
-            throw new LogIOException($"Cannot open the log of {topicPartition} in '{folder}': {error.Message}", error);
-        }
-    }
+    // Identity, settings and closing
 
     /// <summary>Binds the folder to a topic id.</summary>
     public void WriteTopicId(Guid topicId) => _folder.GuardWrite(() =>
@@ -147,6 +112,7 @@ public sealed class Log : IDisposable
     /// <summary>Like <see cref="WriteTopicId"/> for a new log, whose first flush does the syncs.</summary>
     internal void BindNew(Guid topicId, TopicIdFile ids) => _folder.GuardWrite(() =>
     {
+        if (TopicId is { } bound && bound != topicId) throw new InvalidOperationException($"'{Folder}' belongs to another topic.");
         _folder.IsNew = true;
         PartitionMetadata.Create(_folder.Disk, Folder, topicId);
         ids.Record(TopicPartition.Topic, topicId);
@@ -560,14 +526,6 @@ public sealed class Log : IDisposable
         }
         // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.
         Roll();
-    }
-
-    private void ReportRecovery()
-    {
-        var logger = Environment.Logger;
-        if (!Recovery.IsClean) StorageEvents.Repaired(logger, TopicPartition, Recovery);
-        if (ExpectedEndOffset > 0) StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, ExpectedEndOffset);
-        foreach (var range in Damage) StorageEvents.Damaged(logger, TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
     /// <summary>What holds after each change by the log's writer. A failed log may have stopped in the middle of a change.</summary>

@@ -36,11 +36,11 @@ internal sealed class LogAppender(
             epochs.Assign(header.LeaderEpoch, header.BaseOffset);
             if (ShouldRoll(header, pendingBytes: 0)) RollAt(header.BaseOffset);
             var active = segments.Active;
-            active.Write(batch);
+            WriteRecords(active, batch);
             Index(active, header, marker, active.Size);
             segments.Publish(header.NextOffset, active.Size + batch.Length);
         }
-        catch (Exception error) when (error.IsDiskError())
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             throw FailAppend(error);
         }
@@ -73,7 +73,7 @@ internal sealed class LogAppender(
         {
             WriteRun(batches);
         }
-        catch (Exception error) when (error.IsDiskError())
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             throw FailAppend(error);
         }
@@ -97,7 +97,7 @@ internal sealed class LogAppender(
         {
             AppendRuns(batches[..validBytes]);
         }
-        catch (Exception failure) when (failure.IsDiskError())
+        catch (Exception failure) when (failure.IsDiskErrorOrShortage())
         {
             throw FailAppend(failure);
         }
@@ -108,6 +108,7 @@ internal sealed class LogAppender(
     {
         var previous = segments.Active;
         if (previous.Size == 0 && previous.BaseOffset == baseOffset) return;
+        folder.CheckResources();
         previous.Seal(trim: folder.Settings.Preallocate);
         producers.States.EndOffset = baseOffset;
         producers.WriteSnapshot(sync: false);
@@ -228,7 +229,7 @@ internal sealed class LogAppender(
     {
         if (run.IsEmpty) return;
         var active = segments.Active;
-        active.Write(run);
+        WriteRecords(active, run);
         var start = active.Size;
         RecordBatchHeader header = default;
         for (var at = 0; at < run.Length; at += header.SizeInBytes)
@@ -238,6 +239,21 @@ internal sealed class LogAppender(
             Index(active, header, MarkerOf(header, run.Slice(at, header.SizeInBytes)), start + at);
         }
         segments.Publish(header.NextOffset, start + run.Length);
+    }
+
+    /// <summary>Nothing in memory knows of the batches yet, so the log can go on after a shortage.</summary>
+    private void WriteRecords(Segment active, ReadOnlySpan<byte> batches)
+    {
+        try
+        {
+            active.Write(batches);
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            var mayBeTorn = Shortages.Classify(error) is Shortage.Space or Shortage.Memory;
+            if (mayBeTorn) active.CutToSize();
+            throw folder.RejectWrite(error);
+        }
     }
 
     /// <summary>Adds a written batch to the segment's indexes and to the producer state.</summary>
@@ -285,12 +301,13 @@ internal sealed class LogAppender(
     /// <returns>The exception to throw, after the bytes of the failed write are removed.</returns>
     private LogIOException FailAppend(Exception error)
     {
+        if (error is LogIOException { LeavesLogIntact: true } rejection) return rejection;
         try
         {
             // Shrinking a file works even on a full disk. If it fails anyway, the next recovery finds the torn batch and removes it.
             segments.Active.CutToSize();
         }
-        catch (Exception cutError) when (cutError.IsDiskError())
+        catch (Exception cutError) when (cutError.IsDiskErrorOrShortage())
         {
             StorageEvents.Failed(folder.Environment.Logger, folder.TopicPartition, folder.FullPath, cutError);
         }

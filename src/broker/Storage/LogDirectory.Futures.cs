@@ -23,12 +23,22 @@ public sealed partial class LogDirectory
         {
             if (_futures.TryGetValue(topicPartition, out var open) && open.TopicId == topicId) return open;
             DeleteFuture(topicPartition);
-            var folder = Path.Combine(FullPath, LogFiles.FutureFolder(topicPartition, _environment.NextUuid()));
-            var log = Log.Open(folder, settings, _environment, new LogRecovery(CleanShutdown: true));
-            log.WriteTopicId(topicId);
-            _topicIds.Record(topicPartition.Topic, topicId);
-            _environment.Disk.SyncFolder(FullPath);
-            return _futures[topicPartition] = log;
+            var folder = _folders.ChooseFuturePath(topicPartition);
+            Log? log = null;
+            try
+            {
+                log = Log.Open(folder, settings, _environment, new LogRecovery(CleanShutdown: true));
+                log.WriteTopicId(topicId);
+                _topicIds.Record(topicPartition.Topic, topicId);
+                _environment.Disk.SyncFolder(FullPath);
+                return _futures[topicPartition] = log;
+            }
+            catch (Exception error) when (error.IsShortage())
+            {
+                log?.Dispose();
+                if (_environment.Disk.FolderExists(folder)) _folders.Delete(topicPartition, folder);
+                throw;
+            }
         }
     });
 
@@ -36,7 +46,8 @@ public sealed partial class LogDirectory
     public void DeleteFuture(TopicPartition topicPartition)
     {
         if (!_futures.TryRemove(topicPartition, out var log)) return;
-        Guarded(() => _environment.Disk.DeleteFolder(Rename(log, LogFiles.DeletedFolder(topicPartition, _environment.NextUuid()))));
+        log.Dispose();
+        Guarded(() => _folders.Delete(topicPartition, log.Folder));
     }
 
     /// <summary>Makes a future replica the partition's log in this directory. It is made durable before it gets the partition's name.</summary>
@@ -51,24 +62,47 @@ public sealed partial class LogDirectory
         {
             var topicPartition = source.TopicPartition;
             var future = _futures[topicPartition];
-            var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark)
-            {
-                IsReplica = true,
-            };
-            var epoch = future.LeaderEpochs.Latest;
             future.Close();
-            var folder = Path.Combine(FullPath, topicPartition.ToString());
+            var folder = _folders.ChoosePath(topicPartition);
             _checkpoints.Free(topicPartition);
-            _environment.Disk.MoveFolder(future.Folder, folder);
-            _environment.Disk.SyncFolder(FullPath);
+            _folders.Move(future.Folder, folder);
             _futures.TryRemove(topicPartition, out _);
-            var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
-            if (source.MayBeIncomplete) log.MarkIncomplete(source.ExpectedEndOffset);
-            // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches would lack it.
-            if (epoch is { } latest) log.AssignLeaderEpoch(latest);
-            return _logs[topicPartition] = log;
+            try
+            {
+                _environment.Disk.SyncFolder(FullPath);
+                return OpenPromoted(folder, future, source, settings);
+            }
+            catch (Exception error) when (error.IsShortage())
+            {
+                // The source remains the partition's log.
+                _folders.Delete(topicPartition, folder);
+                throw;
+            }
         }
     });
+
+    private Log OpenPromoted(string folder, Log future, Log source, LogSettings settings)
+    {
+        var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark) { IsReplica = true };
+        var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
+        try
+        {
+            if (source.MayBeIncomplete) log.MarkIncomplete(source.ExpectedEndOffset);
+            // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches would lack it.
+            if (future.LeaderEpochs.Latest is { } latest) log.AssignLeaderEpoch(latest);
+            // This directory must know the log start offset before the source's directory drops it.
+            log.OnStartCheckpointed(0);
+            _logs[log.TopicPartition] = log;
+            _checkpoints.PersistStart(log);
+            return log;
+        }
+        catch
+        {
+            _logs.TryRemove(log.TopicPartition, out _);
+            log.Dispose();
+            throw;
+        }
+    }
 
     private void LoadFuture(string folder, Func<TopicPartition, LogSettings> settings)
     {
@@ -76,6 +110,7 @@ public sealed partial class LogDirectory
         // A future log has no checkpoint, so after a crash every batch is checked. That is cheaper than copying it again.
         var log = Log.Open(folder, settings(partition), _environment, new LogRecovery(WasCleanShutdown));
         if (_futures.TryAdd(partition, log)) return;
-        _environment.Disk.DeleteFolder(Rename(log, LogFiles.DeletedFolder(partition, _environment.NextUuid())));
+        log.Dispose();
+        _folders.Delete(partition, folder);
     }
 }

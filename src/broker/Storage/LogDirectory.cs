@@ -18,7 +18,7 @@ public sealed record LoadReport(
     ImmutableDictionary<TopicPartition, RecoveryReport> Repaired);
 
 /// <summary>One entry of <c>log.dirs</c>: its lock, identity, checkpoints, clean-shutdown marker and partitions.</summary>
-/// <remarks>A disk error is reported to the environment's error sink and throws <see cref="LogIOException"/>. Thread-safe.</remarks>
+/// <remarks>Shortages and disk errors throw <see cref="LogIOException"/>; the latter are reported to the error sink. Thread-safe.</remarks>
 public sealed partial class LogDirectory : IDisposable
 {
     public const string LockFile = ".lock";
@@ -36,6 +36,7 @@ public sealed partial class LogDirectory : IDisposable
     private readonly IDisposable _lock;
     private readonly DirectoryCheckpoints _checkpoints;
     private readonly TopicIdFile _topicIds;
+    private readonly PartitionFolders _folders;
     private readonly Lock _opening = new();
 
     // One lock, because each new log asks for the count, which takes all locks.
@@ -49,6 +50,7 @@ public sealed partial class LogDirectory : IDisposable
         _lock = directoryLock;
         _checkpoints = new DirectoryCheckpoints(environment, path, () => _logs.Select(entry => entry.Value));
         _topicIds = new TopicIdFile(environment.Disk, path, _logs);
+        _folders = new PartitionFolders(environment, path);
         var marker = Path.Combine(path, CleanShutdownFile);
         WasCleanShutdown = environment.Disk.FileExists(marker);
         PreviousBrokerEpoch = WasCleanShutdown ? ReadBrokerEpoch(environment.Disk.ReadAll(marker)) : null;
@@ -67,6 +69,8 @@ public sealed partial class LogDirectory : IDisposable
     public long? PreviousBrokerEpoch { get; }
 
     public IReadOnlyDictionary<TopicPartition, Log> Logs => _logs;
+
+    public bool HasPostponedRemovals => _folders.HasPostponedRemovals;
 
     /// <summary>The partitions that had a checkpoint and no folder when the logs were loaded. After a crash, some were just deleted.</summary>
     public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } = ImmutableDictionary<TopicPartition, long>.Empty;
@@ -102,6 +106,8 @@ public sealed partial class LogDirectory : IDisposable
         catch (Exception error) when (error.IsDiskError())
         {
             held?.Dispose();
+            // A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.
+            if (Shortages.Classify(error) is not (Shortage.None or Shortage.Space)) throw;
             environment.Errors.DiskFailed(path, error);
             problem = $"The log directory '{path}' cannot be used: {error.Message}";
             return false;
@@ -123,8 +129,8 @@ public sealed partial class LogDirectory : IDisposable
     public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => Guarded(() =>
     {
         var found = FolderScan.Take(_environment.Disk, FullPath);
-        foreach (var folder in found.ToDelete) _environment.Disk.DeleteFolder(folder);
-        MissingLogs = _checkpoints.KnownEnds.ExceptBy(found.Partitions, entry => entry.Key).ToDictionary();
+        foreach (var folder in found.ToDelete) _folders.DeleteMarked(folder);
+        MissingLogs = _checkpoints.KnownEnds.ExceptBy(found.Partitions.Keys, entry => entry.Key).ToDictionary();
         Recover(found.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat new records at those offsets as
         // durable, committed or compacted.
@@ -146,15 +152,32 @@ public sealed partial class LogDirectory : IDisposable
         {
             if (_logs.TryGetValue(topicPartition, out var open)) return open;
             ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
-            var folder = Path.Combine(FullPath, topicPartition.ToString());
-            var isNew = !_environment.Disk.FolderExists(folder);
-            if (isNew) _checkpoints.Free(topicPartition);
-            var log = Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown));
-            if (isNew) log.MarkComplete();
+            var folder = _folders.ChoosePath(topicPartition);
+            var log = _environment.Disk.FolderExists(folder)
+                ? Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown))
+                : CreateLog(topicPartition, folder, settings);
             if (syncsName) _environment.Disk.SyncFolder(FullPath);
             Add(log);
             return log;
         }
+    });
+
+    /// <summary>Replaces a log that <see cref="Log.IsInterrupted"/>. The caller must keep it from being deleted meanwhile.</summary>
+    public Log ReopenLog(Log interrupted) => Guarded(() =>
+    {
+        var log = interrupted.Reopen();
+        try
+        {
+            // The interrupted change may have been a truncation. Lower the checkpoints before any writer can find the new log.
+            _checkpoints.Lower(interrupted);
+        }
+        catch
+        {
+            log.Dispose();
+            throw;
+        }
+        Add(log);
+        return log;
     });
 
     /// <summary>
@@ -167,10 +190,11 @@ public sealed partial class LogDirectory : IDisposable
         {
             log.BindNew(topicId, _topicIds);
         }
-        catch (LogIOException)
+        catch (LogIOException error)
         {
             _logs.TryRemove(KeyValuePair.Create(log.TopicPartition, log));
             log.Dispose();
+            if (error.IsShortage() && log.LogEndOffset == 0) Guarded(() => _folders.Delete(log.TopicPartition, log.Folder));
             throw;
         }
     }
@@ -184,15 +208,18 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     /// <summary>The quick first half of <see cref="DeleteLog"/>: closes the log and renames its folder.</summary>
-    /// <returns>The folder to delete, which the next start does at the latest; null if there is no such log.</returns>
-    public string? MarkDeleted(TopicPartition topicPartition) => MoveAside(topicPartition, LogFiles.DeletedFolder);
+    /// <returns>The folder to delete, which the next start does at the latest; null if there is no such log, or both are postponed.</returns>
+    public string? MarkDeleted(TopicPartition topicPartition) => MoveAside(topicPartition, _folders.MarkDeleted);
 
     /// <param name="folder">From <see cref="MarkDeleted"/>.</param>
-    public void DeleteMarked(string folder) => Guarded(() => _environment.Disk.DeleteFolder(folder));
+    public void DeleteMarked(string folder) => Guarded(() => _folders.DeleteMarked(folder));
+
+    /// <summary>Renames and deletes the folders whose removal a shortage has postponed. Call it on a timer.</summary>
+    public void FinishRemovals() => Guarded(_folders.FinishRemovals);
 
     /// <summary>Closes the log of a partition that the metadata does not know, and renames its folder; the records stay there.</summary>
     /// <returns>The folder's new path; null when there is no such log.</returns>
-    public string? MarkStray(TopicPartition topicPartition) => MoveAside(topicPartition, LogFiles.StrayFolder);
+    public string? MarkStray(TopicPartition topicPartition) => MoveAside(topicPartition, _folders.MarkStray);
 
     /// <summary>The volume's total and usable bytes, for DescribeLogDirs (KIP-827).</summary>
     public (long TotalBytes, long UsableBytes) Space() => Guarded(() => _environment.Disk.Space(FullPath));
@@ -218,7 +245,8 @@ public sealed partial class LogDirectory : IDisposable
         {
             // Close in parallel: syncing many files at once costs the disk little more than syncing one.
             Parallel.ForEach(_logs.Values.Concat(_futures.Values), new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads }, TryClose);
-            if (_logs.Values.Concat(_futures.Values).All(log => log.Failure is null))
+            FinishRemovals();
+            if (_logs.Values.Concat(_futures.Values).All(log => log.Failure is null) && !_folders.HasUnmarkedFolders)
             {
                 Guarded(_checkpoints.Write);
                 Guarded(() => WriteMarker(brokerEpoch));
@@ -238,22 +266,38 @@ public sealed partial class LogDirectory : IDisposable
         _lock.Dispose();
     }
 
+    private Log CreateLog(TopicPartition partition, string folder, LogSettings settings)
+    {
+        _checkpoints.Free(partition);
+        try
+        {
+            var log = Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(partition, WasCleanShutdown));
+            log.MarkComplete();
+            return log;
+        }
+        catch (LogIOException error) when (error.IsShortage())
+        {
+            if (_environment.Disk.FolderExists(folder)) _folders.Delete(partition, folder);
+            throw;
+        }
+    }
+
     private void Add(Log log)
     {
         if (_logs.Count >= MaxUnusedOpenLogs) log.Segments.Active.File.TryClose();
         _logs[log.TopicPartition] = log;
     }
 
-    private void Recover(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, LogSettings> settings, int threads)
+    private void Recover(IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
     {
-        var syncsTogether = !WasCleanShutdown && partitions.Count >= MinLogsForVolumeSync;
+        var syncsTogether = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
         using var volume = syncsTogether ? _environment.Disk.TryOpenVolume(FullPath) : null;
         try
         {
-            InParallel(partitions, threads, partition =>
+            InParallel(folders.Keys, threads, partition =>
             {
                 var recovery = _checkpoints.RecoveryOf(partition, WasCleanShutdown) with { CallerSyncs = volume is not null };
-                Add(Log.Open(Path.Combine(FullPath, partition.ToString()), settings(partition), _environment, recovery));
+                Add(Log.Open(folders[partition], settings(partition), _environment, recovery));
             });
         }
         finally
@@ -317,16 +361,11 @@ public sealed partial class LogDirectory : IDisposable
     private void WriteMarker(long brokerEpoch) => _environment.Disk.Replace(
         Path.Combine(FullPath, CleanShutdownFile), Encoding.UTF8.GetBytes($"{{\"version\":0,\"brokerEpoch\":{brokerEpoch}}}"), sync: true);
 
-    private string? MoveAside(TopicPartition topicPartition, Func<TopicPartition, Guid, string> name) =>
-        _logs.TryRemove(topicPartition, out var log) ? Guarded(() => Rename(log, name(topicPartition, _environment.NextUuid()))) : null;
-
-    private string Rename(Log log, string name)
+    private string? MoveAside(TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
     {
+        if (!_logs.TryRemove(topicPartition, out var log)) return null;
         log.Dispose();
-        var target = Path.Combine(FullPath, name);
-        _environment.Disk.MoveFolder(log.Folder, target);
-        _environment.Disk.SyncFolder(FullPath);
-        return target;
+        return Guarded(() => markFolder(topicPartition, log.Folder));
     }
 
     /// <exception cref="LogIOException">The first one that an action threw. The other actions still run.</exception>
@@ -366,14 +405,9 @@ public sealed partial class LogDirectory : IDisposable
         {
             return function();
         }
-        catch (LogIOException)
+        catch (Exception error) when (error is not LogIOException && error.IsDiskErrorOrShortage())
         {
-            throw;
-        }
-        catch (Exception error) when (error.IsDiskError())
-        {
-            _environment.Errors.DiskFailed(FullPath, error);
-            throw new LogIOException($"The log directory '{FullPath}' failed: {error.Message}", error);
+            throw _environment.ReportError(FullPath, $"The log directory '{FullPath}' cannot be used", error);
         }
     }
 }

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Receives every disk error, and takes the log directory offline.</summary>
+/// <summary>Receives every disk error that is no shortage, and takes the log directory offline.</summary>
 public interface IDiskErrorSink
 {
     /// <summary>Called on whichever thread met the error, at least once per failing log; must not block or throw.</summary>
@@ -12,6 +12,11 @@ public interface IDiskErrorSink
 
     /// <summary>The disk works, and the log <see cref="Log.NeedsRepair"/>. Called on any thread; must not block or throw.</summary>
     void DamageFound(Log log)
+    {
+    }
+
+    /// <summary>The disk works, and the partition's log <see cref="Log.IsInterrupted"/>. Called on any thread; must not block or throw.</summary>
+    void LogInterrupted(TopicPartition partition)
     {
     }
 }
@@ -34,6 +39,16 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
+    /// <summary>Reports an error to the sink, unless it is a shortage or was reported before.</summary>
+    /// <param name="what">What has failed, as the beginning of a sentence.</param>
+    /// <returns>The exception to throw.</returns>
+    public LogIOException ReportError(string logDirectory, string what, Exception error)
+    {
+        if (error is LogIOException known) return known;
+        if (!error.IsShortage()) Errors.DiskFailed(logDirectory, error);
+        return new LogIOException($"{what}: {error.Message}", error);
+    }
+
     /// <summary>Takes a lock, because the logs of a directory share one generator and a seeded generator is not thread-safe.</summary>
     internal int NextRandom()
     {
@@ -46,5 +61,9 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     }
 }
 
-/// <summary>A disk error that was already reported to the error sink. The log that threw it also throws it on every later call.</summary>
-public sealed class LogIOException(string message, Exception inner) : IOException(message, inner);
+/// <summary>A shortage, or a disk error that was already reported to the error sink. <see cref="Log.Failure"/> tells whether a log goes on.</summary>
+public sealed class LogIOException(string message, Exception inner) : IOException(message, inner)
+{
+    /// <summary>A write met a shortage at a point where the log's files and its state in memory agree.</summary>
+    internal bool LeavesLogIntact { get; init; }
+}

@@ -34,8 +34,12 @@ public static class LogFiles
     /// <summary>A replica that moves between log directories: <c>topic-0.{32 hex digits}-future</c>.</summary>
     public const string FutureFolderSuffix = "-future";
 
+    internal const int MaxFolderName = 255;
+
     private const int OffsetDigits = 20;
-    private const int MaxFolderName = 255;
+
+    /// <summary>No topic's name has this character.</summary>
+    private const char NumberSeparator = '+';
 
     public static string Name(long baseOffset, string suffix) =>
         baseOffset.ToString("D" + OffsetDigits, CultureInfo.InvariantCulture) + suffix;
@@ -65,11 +69,17 @@ public static class LogFiles
     /// <summary>Whether the partition's name is short enough for the name of a future folder.</summary>
     public static bool HasFutureFolder(TopicPartition topicPartition) => FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
 
+    /// <summary>Another name for a folder whose own name the file system cannot give it, such as <c>1+ORDERS-0</c>.</summary>
+    internal static string NumberedFolder(string name, int number) => $"{number}{NumberSeparator}{name}";
+
     /// <summary>Parses the partition from the name of a replica's or a future replica's folder.</summary>
     public static bool TryParseFolder(string name, out TopicPartition topicPartition, out bool isFuture)
     {
         isFuture = IsMarked(name, FutureFolderSuffix);
         if (isFuture) name = name[..name.LastIndexOf('.')];
+        var separator = name.IndexOf(NumberSeparator);
+        var isNumbered = separator > 0 && !name.AsSpan(0, separator).ContainsAnyExceptInRange('0', '9');
+        if (isNumbered) name = name[(separator + 1)..];
         return TopicPartition.TryParse(name, out topicPartition) && topicPartition.ToString() == name;
     }
 

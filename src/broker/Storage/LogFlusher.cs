@@ -52,6 +52,23 @@ internal sealed class LogFlusher(
         }
     }
 
+    /// <summary>Waits for a running flush, and throws if that or anything else has found the disk broken.</summary>
+    public void ThrowIfDiskFailed()
+    {
+        lock (_flushLock)
+        {
+            if (folder.HasDiskFailed) throw folder.Failure!;
+        }
+    }
+
+    /// <summary>Syncs the log's end and the folder although no record is new: they may hold a truncation of an earlier log.</summary>
+    public void FlushInheritedChanges()
+    {
+        folder.GuardWrite(segments.Active.File.Sync);
+        segments.CountTruncation();
+        Flush(long.MaxValue);
+    }
+
     /// <summary>Counts a truncation, which a running flush then notices, and lowers the recovery point to the offset.</summary>
     public void OnTruncated(long offset)
     {

@@ -2,19 +2,22 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>A log's folder and settings, and whether the log may still use the folder: until the first disk error, or until it closes.</summary>
+/// <summary>A log's folder and settings, and whether the log may still use it: until a disk error, an interruption or its closing.</summary>
 internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment)
 {
     private volatile LogSettings _settings = settings;
     private volatile bool _isClosed;
-    private LogIOException? _failure;
+    private LogIOException? _diskFailure;
+    private LogIOException? _interruption;
 
     public string FullPath => fullPath;
     public TopicPartition TopicPartition => topicPartition;
     public LogEnvironment Environment => environment;
     public IDisk Disk => environment.Disk;
     public LogSettings Settings { get => _settings; set => _settings = value; }
-    public LogIOException? Failure => Volatile.Read(ref _failure);
+    public LogIOException? Failure => Volatile.Read(ref _diskFailure) ?? Volatile.Read(ref _interruption);
+    public bool HasDiskFailed => Volatile.Read(ref _diskFailure) is not null;
+    public bool IsInterrupted => Failure is not null && !HasDiskFailed;
     public bool IsClosed => _isClosed;
     public bool IsUsable => !_isClosed && Failure is null;
 
@@ -54,7 +57,7 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
         {
             return function();
         }
-        catch (Exception error) when (error.IsDiskError())
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             throw Fail(error);
         }
@@ -68,29 +71,55 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
         {
             action();
         }
-        catch (Exception error) when (error.IsDiskError())
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             throw FailWrite(error);
         }
     }
 
-    /// <returns>The exception to throw. The log is marked as failed, unless it is closed or a reader only ran out of file descriptors.</returns>
+    /// <summary>Call it before a change of several steps, so that a lasting shortage rejects the change and does not interrupt the log.</summary>
+    public void CheckResources()
+    {
+        try
+        {
+            Disk.WriteProbe(fullPath);
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            throw RejectWrite(error);
+        }
+    }
+
+    /// <returns>The exception for a write that met a shortage and has changed nothing.</returns>
+    public LogIOException RejectWrite(Exception shortage) =>
+        new($"The log of {topicPartition} cannot be written now: {shortage.Message}", shortage) { LeavesLogIntact = true };
+
+    /// <returns>The exception to throw. The log is marked as failed, unless it is closed or the error is a shortage.</returns>
     public LogIOException Fail(Exception error)
     {
         if (error is LogIOException known) return known;
         // The folder of a closed log may have been deleted or renamed before a late reader opened a file. That is no disk failure.
         if (_isClosed) return new LogIOException($"The log of {topicPartition} is closed.", error);
+        if (error.IsShortage()) return new LogIOException($"The log of {topicPartition} cannot be used now: {error.Message}", error);
         var failure = new LogIOException($"The disk under {topicPartition} in '{fullPath}' failed: {error.Message}", error);
-        if (Interlocked.CompareExchange(ref _failure, failure, null) is { } earlier) return earlier;
+        if (Interlocked.CompareExchange(ref _diskFailure, failure, null) is { } earlier) return earlier;
         StorageEvents.Failed(environment.Logger, topicPartition, fullPath, error);
         environment.Errors.DiskFailed(Path.GetDirectoryName(fullPath)!, error);
         return failure;
     }
 
-    /// <summary>Any failed write makes the log unusable, even on a healthy disk, because the state in memory may be ahead of the files.</summary>
+    /// <summary>A write that fails halfway makes the log unusable even on a healthy disk: the state in memory may be ahead of the files.</summary>
     public LogIOException FailWrite(Exception error)
     {
         var failure = Fail(error);
-        return Interlocked.CompareExchange(ref _failure, failure, null) ?? failure;
+        if (!failure.LeavesLogIntact) Interrupt(failure);
+        return failure;
+    }
+
+    public void Interrupt(LogIOException cause)
+    {
+        if (HasDiskFailed) return;
+        var isFirst = Interlocked.CompareExchange(ref _interruption, cause, null) is null;
+        if (isFirst) environment.Errors.LogInterrupted(topicPartition);
     }
 }

@@ -473,7 +473,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
     private string? CheckLastBatch(in RecordBatchHeader header, long expectedOffset)
     {
-        if (!recovery.IsReplica) return null;
+        if (!recovery.IsReplica || header.NextOffset == recovery.KnownEndOffset) return null;
         var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
         if (header.BaseOffset > expectedOffset && !isAtRecoveryPoint && !settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
             return $"a batch with the offset {header.BaseOffset}";

@@ -58,6 +58,9 @@ public readonly record struct LogRecovery(
 
     /// <summary>The caller syncs the whole volume before the log is used or checkpointed, so an intact log needs no syncs of its own.</summary>
     public bool CallerSyncs { get; init; }
+
+    /// <summary>Where the log ended when this same process closed it; null after a restart.</summary>
+    internal long? KnownEndOffset { get; init; }
 }
 
 /// <summary>What opening a log had to repair.</summary>

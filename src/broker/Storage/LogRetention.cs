@@ -66,6 +66,7 @@ internal sealed class LogRetention(
 
     private void MoveStartTo(long offset)
     {
+        folder.CheckResources();
         offsets.Start = offset;
         var removed = segments.All[..LogSegments.Floor(segments.All, offset)];
         if (removed.Length > 0) segments.All = segments.All[removed.Length..];

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Milena.Model;
+
 namespace Milena.Storage;
 
 /// <summary>The segments of a log in the order of their offsets, and the removed ones that wait for <c>file.delete.delay.ms</c>.</summary>
@@ -6,6 +9,9 @@ namespace Milena.Storage;
 internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[] loaded, long gapsBelow)
 {
     private readonly List<(Segment Segment, long DueMs)> _markedForDeletion = [];
+
+    /// <summary>Segments without holders whose files a shortage has kept from being deleted.</summary>
+    private ImmutableStack<Segment> _undeleted = [];
     private volatile Segment[] _all = loaded;
     private int _truncations;
 
@@ -159,6 +165,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     public void DeleteFilesDue(long nowMs)
     {
+        foreach (var undeleted in Interlocked.Exchange(ref _undeleted, [])) folder.Environment.RunInBackground(() => End(undeleted));
         for (var i = _markedForDeletion.Count - 1; i >= 0; i--)
         {
             if (_markedForDeletion[i].DueMs > nowMs) continue;
@@ -213,6 +220,10 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         try
         {
             segment.End();
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            ImmutableInterlocked.Push(ref _undeleted, segment);
         }
         catch (Exception error) when (error.IsDiskError())
         {

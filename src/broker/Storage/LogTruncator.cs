@@ -5,6 +5,9 @@ internal sealed class LogTruncator(
     LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogFlusher flusher,
     CompactionState compaction)
 {
+    /// <summary>A truncation has failed halfway, so the files may end before the log end offset.</summary>
+    public bool IsUnfinished { get; private set; }
+
     /// <returns>True when anything was dropped.</returns>
     public bool TruncateTo(long offset)
     {
@@ -12,7 +15,7 @@ internal sealed class LogTruncator(
         if (offset >= offsets.End)
         {
             // Drop an epoch that this replica led without writing a record. Otherwise it would report that epoch to its leader for ever.
-            folder.Guard(() => epochs.TruncateFromEnd(offsets.End));
+            folder.GuardWrite(() => epochs.TruncateFromEnd(offsets.End));
             return false;
         }
         if (offset < segments.All[0].BaseOffset)
@@ -20,7 +23,8 @@ internal sealed class LogTruncator(
             TruncateFullyAndStartAt(offset);
             return true;
         }
-        segments.Change(() =>
+        var all = segments.All;
+        RunTruncation(untouchedBelow: all[LogSegments.Floor(all, offset)].BaseOffset, () =>
         {
             var kept = LogSegments.Floor(segments.All, offset) + 1;
             MarkForDeletionFrom(kept);
@@ -38,7 +42,7 @@ internal sealed class LogTruncator(
 
     public void TruncateFullyAndStartAt(long offset)
     {
-        segments.Change(() =>
+        RunTruncation(untouchedBelow: 0, () =>
         {
             epochs.Clear();
             MarkForDeletionFrom(0);
@@ -50,6 +54,22 @@ internal sealed class LogTruncator(
         });
         StorageEvents.Truncated(folder.Environment.Logger, folder.TopicPartition, offset);
     }
+
+    private void RunTruncation(long untouchedBelow, Action truncation) => segments.Change(() =>
+    {
+        try
+        {
+            truncation();
+        }
+        catch
+        {
+            // The log is opened again from these offsets, and must not take the removed records for lost ones.
+            IsUnfinished = true;
+            flusher.OnTruncated(untouchedBelow);
+            offsets.HighWatermark = Math.Min(offsets.HighWatermark, untouchedBelow);
+            throw;
+        }
+    });
 
     // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or middle.
     private void MarkForDeletionFrom(int index)

@@ -93,6 +93,8 @@ internal sealed class Segment
     /// <summary>The time of the segment's last write as retention sees it, in milliseconds.</summary>
     public long RetentionTimestamp(long fallbackMs) => LargestTimestamp >= 0 ? LargestTimestamp : fallbackMs;
 
+    private string[] FilePaths => [File.Path, Offsets.File.Path, Times.File.Path, Transactions.File.Path];
+
     public string PathOf(string suffix) => LogFiles.Path(Folder, BaseOffset, suffix);
 
     public bool CanHold(long offset) => offset - BaseOffset is >= 0 and <= int.MaxValue;
@@ -333,7 +335,9 @@ internal sealed class Segment
     public void End()
     {
         CloseFiles();
-        if (_markedForDeletion) DeleteFiles();
+        if (!_markedForDeletion) return;
+        // A file whose renaming has failed may be a part of the log again, since that was reopened.
+        foreach (var path in FilePaths.Where(path => path.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal))) _disk.DeleteFile(path);
     }
 
     public bool IsMarkedForDeletion => _markedForDeletion;
@@ -372,7 +376,7 @@ internal sealed class Segment
     public void Discard()
     {
         CloseFiles();
-        DeleteFiles();
+        foreach (var path in FilePaths) _disk.DeleteFile(path);
     }
 
     private void CloseFiles()
@@ -381,11 +385,6 @@ internal sealed class Segment
         Offsets.Dispose();
         Times.Dispose();
         Transactions.Dispose();
-    }
-
-    private void DeleteFiles()
-    {
-        foreach (var path in (string[])[File.Path, Offsets.File.Path, Times.File.Path, Transactions.File.Path]) _disk.DeleteFile(path);
     }
 
     private void TrackTimestamp(long timestamp, long lastOffset)

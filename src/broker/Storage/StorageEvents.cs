@@ -53,4 +53,7 @@ internal static partial class StorageEvents
 
     [LoggerMessage(15, LogLevel.Warning, "{Path}: this part of the key index is rebuilt from the log, because {Reason}")]
     public static partial void KeyRunDamaged(ILogger logger, string path, string reason);
+
+    [LoggerMessage(16, LogLevel.Warning, "{Folder}: the folder is removed later: {Reason}")]
+    public static partial void RemovalPostponed(ILogger logger, string folder, string reason);
 }

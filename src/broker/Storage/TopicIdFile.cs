@@ -126,7 +126,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
 
     private void Rewrite()
     {
-        var present = FolderScan.Take(disk, directory).Partitions.Select(partition => partition.Topic).ToList();
+        var present = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic).ToList();
         // A folder that was just renamed for deletion must not return once its line is gone.
         disk.SyncFolder(directory);
         foreach (var topic in _ids.Keys.Except(present).ToList()) _ids.Remove(topic);
@@ -139,14 +139,14 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     {
         foreach (var folder in disk.Folders(directory))
         {
-            if (!TopicPartition.TryParse(Path.GetFileName(folder), out var partition) || partition.Topic != topic) continue;
+            if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture) || isFuture || partition.Topic != topic) continue;
             var earlier = logs.GetValueOrDefault(partition);
             try
             {
                 PartitionMetadata.Sync(disk, folder);
                 disk.SyncFolder(folder);
             }
-            catch (IOException) when (earlier is null || earlier.IsClosed)
+            catch (IOException error) when (!error.IsShortage() && (earlier is null || earlier.IsClosed))
             {
                 // The log is being deleted, and its folder was renamed meanwhile. The next sync makes that durable.
             }

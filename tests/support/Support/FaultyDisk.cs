@@ -17,14 +17,20 @@ public enum DiskOperation
 /// <remarks>
 /// Names (creations, renames, deletions) are durable at once, unless <see cref="ForgetsNames"/> is set; contents only by a sync of their file.
 /// </remarks>
-public sealed class FaultyDisk : IDisk
+public sealed class FaultyDisk(DiskRules rules) : IDisk
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, FaultyFile> _files = [];
-    private readonly HashSet<string> _folders = [];
+    private readonly Dictionary<string, FaultyFile> _files = new(StringComparer.FromComparison(rules.Comparison));
+    private readonly HashSet<string> _folders = new(StringComparer.FromComparison(rules.Comparison));
+    private readonly HashSet<FaultyFile> _openFiles = [];
     private readonly HashSet<string> _locked = [];
     private readonly Stack<Action> _unsyncedNames = new();
     private int _handles;
+
+    public FaultyDisk()
+        : this(DiskRules.Default)
+    {
+    }
 
     public OpenFiles OpenFiles { get; set; } = new(max: 1_000);
 
@@ -39,6 +45,9 @@ public sealed class FaultyDisk : IDisk
 
     /// <summary>Throws an exception to fail an operation on a path.</summary>
     public Action<DiskOperation, string>? Fault { get; set; }
+
+    /// <summary>Like <see cref="Fault"/>, for the descriptor with which a folder is listed or synced.</summary>
+    public Action<string>? FolderOpened { get; set; }
 
     /// <summary>From now on nothing in that folder can be made or written, and the rest can.</summary>
     public void FailIn(string folder) => Fault = (operation, path) =>
@@ -80,6 +89,7 @@ public sealed class FaultyDisk : IDisk
             _unsyncedNames.Clear();
             foreach (var file in _files.Values) file.Crash(random);
             _locked.Clear();
+            _openFiles.Clear();
         }
     }
 
@@ -109,11 +119,15 @@ public sealed class FaultyDisk : IDisk
             if (_files.TryGetValue(path, out var file)) return HandleOf(file);
             if (opening != FileOpenMode.ReadWrite) throw new FileNotFoundException("No such file.", path);
             if (!_folders.Contains(Path.GetDirectoryName(path)!)) throw new DirectoryNotFoundException(path);
+            rules.CheckName(path);
+            ThrowIfOpen(path);
             _files.Add(path, file = new FaultyFile(path));
             Named(() => _files.Remove(path));
             return HandleOf(file);
         }
     }
+
+    public bool IsReservedName(string name) => rules.IsDevice(name);
 
     public bool FileExists(string path)
     {
@@ -132,6 +146,7 @@ public sealed class FaultyDisk : IDisk
 
     public void CreateFolder(string path)
     {
+        rules.CheckName(path);
         lock (_lock)
         {
             for (var folder = path; folder is not null; folder = Path.GetDirectoryName(folder)) _folders.Add(folder);
@@ -153,7 +168,8 @@ public sealed class FaultyDisk : IDisk
         lock (_lock)
         {
             foreach (var file in _files.Keys.Where(file => IsBelow(file, path)).ToList()) _files.Remove(file);
-            _folders.RemoveWhere(folder => folder == path || IsBelow(folder, path));
+            ThrowIfOpen(path);
+            _folders.RemoveWhere(folder => IsSame(folder, path) || IsBelow(folder, path));
         }
     }
 
@@ -162,6 +178,8 @@ public sealed class FaultyDisk : IDisk
         Fault?.Invoke(DiskOperation.Move, from);
         lock (_lock)
         {
+            rules.CheckName(to);
+            ThrowIfOpen(to);
             if (!_files.Remove(from, out var file)) throw new FileNotFoundException("No such file.", from);
             var replaced = _files.GetValueOrDefault(to);
             file.Path = to;
@@ -181,6 +199,9 @@ public sealed class FaultyDisk : IDisk
         Fault?.Invoke(DiskOperation.Move, from);
         lock (_lock)
         {
+            rules.CheckName(to);
+            ThrowIfOpen(from);
+            if (_folders.Contains(to)) throw new IOException($"'{to}' exists.");
             foreach (var path in _files.Keys.Where(file => IsBelow(file, from)).ToList())
             {
                 _files.Remove(path, out var file);
@@ -194,16 +215,19 @@ public sealed class FaultyDisk : IDisk
 
     public IReadOnlyList<string> Files(string folder)
     {
-        lock (_lock) return [.. _files.Keys.Where(file => Path.GetDirectoryName(file) == folder)];
+        FolderOpened?.Invoke(folder);
+        lock (_lock) return [.. _files.Keys.Where(file => IsSame(Path.GetDirectoryName(file), folder))];
     }
 
     public IReadOnlyList<string> Folders(string folder)
     {
-        lock (_lock) return [.. _folders.Where(each => Path.GetDirectoryName(each) == folder)];
+        FolderOpened?.Invoke(folder);
+        lock (_lock) return [.. _folders.Where(each => IsSame(Path.GetDirectoryName(each), folder))];
     }
 
     public void SyncFolder(string path)
     {
+        FolderOpened?.Invoke(path);
         Fault?.Invoke(DiskOperation.Sync, path);
         lock (_lock) _unsyncedNames.Clear();
     }
@@ -232,10 +256,20 @@ public sealed class FaultyDisk : IDisk
     private Handle HandleOf(FaultyFile file)
     {
         Interlocked.Increment(ref _handles);
+        file.OpenHandles++;
+        _openFiles.Add(file);
         return new Handle(this, file);
     }
 
-    private static bool IsBelow(string path, string folder) => path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+    /// <summary>A file that was deleted while open still has its path.</summary>
+    private void ThrowIfOpen(string path)
+    {
+        if (rules.ProtectsOpenFiles && _openFiles.Any(file => IsSame(file.Path, path) || IsBelow(file.Path, path))) throw DiskErrors.InUse(path);
+    }
+
+    private bool IsSame(string? path, string other) => string.Equals(path, other, rules.Comparison);
+
+    private bool IsBelow(string path, string folder) => path.StartsWith(folder + Path.DirectorySeparatorChar, rules.Comparison);
 
     private sealed class Volume(FaultyDisk disk, string folder) : IDiskVolume
     {
@@ -278,7 +312,7 @@ public sealed class FaultyDisk : IDisk
                 if (missing > 0 && growth > 0)
                 {
                     file.Write((int)position, bytes[..(int)Math.Max(0, bytes.Length - missing)]);
-                    throw new IOException("No space left on device.");
+                    throw DiskErrors.NoSpace();
                 }
                 file.Write((int)position, bytes);
             }
@@ -304,7 +338,13 @@ public sealed class FaultyDisk : IDisk
 
         public void Dispose()
         {
-            if (!Interlocked.Exchange(ref _disposed, true)) Interlocked.Decrement(ref disk._handles);
+            if (Interlocked.Exchange(ref _disposed, true)) return;
+            Interlocked.Decrement(ref disk._handles);
+            lock (disk._lock)
+            {
+                file.OpenHandles--;
+                if (file.OpenHandles == 0) disk._openFiles.Remove(file);
+            }
         }
 
         private void Check(DiskOperation operation)

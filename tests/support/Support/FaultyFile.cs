@@ -14,6 +14,7 @@ internal sealed class FaultyFile(string path)
     private byte[] _content = [];
 
     public string Path { get; set; } = path;
+    public int OpenHandles { get; set; }
     public int Length { get; private set; }
 
     public int Read(int position, Span<byte> destination)

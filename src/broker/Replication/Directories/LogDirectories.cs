@@ -17,7 +17,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     private readonly DiskThreads _backgroundThreads = new("milena.aside", max: 4);
     private ImmutableArray<LogDirectory> _all = [];
 
-    /// <summary>By the hash of a partition's name. Only one thread at a time may open a log of that name.</summary>
+    /// <summary>By the hash of a partition's name. Only one thread at a time may open or delete a log of that name.</summary>
     private readonly Lock[] _opening = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
 
     /// <summary>
@@ -27,6 +27,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
     /// <summary>Raised when a log needs a repair. Runs on the thread that found it, so handlers must not block.</summary>
     public event Action<Log>? Damaged;
+
+    /// <summary>Raised when a partition's log must be reopened. Runs on the thread that met the shortage, so handlers must not block.</summary>
+    public event Action<TopicPartition>? Interrupted;
 
     /// <summary>The directories that could be opened at the start, including those that have failed since.</summary>
     public ImmutableArray<LogDirectory> All => _all;
@@ -61,6 +64,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
     public void DamageFound(Log log) => Damaged?.Invoke(log);
 
+    public void LogInterrupted(TopicPartition partition) => Interrupted?.Invoke(partition);
+
     /// <summary>The directory with exactly this configured path, even if it has failed; null if there is none.</summary>
     public LogDirectory? Find(string path) => _all.FirstOrDefault(directory => directory.FullPath == path);
 
@@ -94,10 +99,11 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public Log Open(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         if (Find(partition, topicId) is { } open) return open;
-        lock (_opening[(uint)partition.GetHashCode() % _opening.Length])
+        lock (LockOf(partition))
         {
             if (Holding(partition) is { } home)
             {
+                ReopenIfInterrupted(partition);
                 var there = home.Logs[partition];
                 if (there.TopicId is null)
                 {
@@ -113,6 +119,42 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             }
 
             return Create(partition, topicId, settings, _preferred.TryRemove(partition, out var preferred) ? preferred : wanted, cordoned);
+        }
+    }
+
+    /// <summary>Whether a shortage has interrupted the log, and its directory works.</summary>
+    public bool MustReopen(Log log) => log.IsInterrupted && !IsOffline(Of(log).FullPath);
+
+    /// <summary>Replaces the partition's log if it <see cref="MustReopen"/>. Blocks on the disk.</summary>
+    public void ReopenIfInterrupted(TopicPartition partition)
+    {
+        lock (LockOf(partition))
+        {
+            if (Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && MustReopen(log))
+            {
+                Of(log).ReopenLog(log);
+            }
+        }
+    }
+
+    /// <summary>Closes the log of a topic's partition and deletes its folder, if there is one. Blocks on the disk.</summary>
+    public void Delete(TopicPartition partition, Guid topicId)
+    {
+        if (Find(partition, topicId) is not { } log)
+        {
+            return;
+        }
+
+        var directory = Of(log);
+        string? marked;
+        lock (LockOf(partition))
+        {
+            marked = directory.MarkDeleted(partition);
+        }
+
+        if (marked is not null)
+        {
+            directory.DeleteMarked(marked);
         }
     }
 
@@ -179,6 +221,13 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
                     log = chosen.OpenLog(partition, settings, syncsName: false);
                 }
 
+                if (log.TopicId is { } stored && stored != topicId)
+                {
+                    // The folder has appeared since the logs were loaded.
+                    chosen.MarkStray(partition);
+                    continue;
+                }
+
                 chosen.BindNewLog(log, topicId);
                 return log;
             }
@@ -187,6 +236,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             }
         }
     }
+
+    private Lock LockOf(TopicPartition partition) => _opening[(uint)partition.GetHashCode() % _opening.Length];
 
     private LogDirectory Choose(Guid wanted, IReadOnlySet<string> cordoned) => _all.Where(directory => !IsOffline(directory.FullPath))
         .OrderBy(directory => cordoned.Contains(directory.FullPath))

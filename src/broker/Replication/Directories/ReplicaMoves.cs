@@ -88,11 +88,12 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <summary>Continues a move that an earlier process started, if there is one.</summary>
+    /// <summary>Continues a move that an earlier process or actor started, if there is one.</summary>
     public void Resume(Replica replica)
     {
         var move = Find(replica.TopicPartition);
-        if ((move is null || (move.Replica != replica && !move.IsCancelled)) && _directories.Receiving(replica.TopicPartition) is { } target)
+        var needsStart = move is null || (move.Replica != replica && !move.IsCancelled);
+        if (needsStart && (move?.Target ?? _directories.Receiving(replica.TopicPartition)) is { } target)
         {
             Begin(replica, target);
         }
@@ -262,7 +263,7 @@ internal sealed class ReplicaMoves : IDisposable
         var log = move.Target.PromoteFuture(replica.Log, _metadata.SettingsOf(partition));
         log.OnHighWatermark(replica.HighWatermark);
         replica.Log = log;
-        // Checkpoint the log start offset in the new directory before the old directory drops it.
+        // Checkpoint the log's offsets in the new directory before the old directory drops them.
         _logs.WriteCheckpoints(move.Target);
         _moves.TryRemove(KeyValuePair.Create(partition, move));
         move.End();
@@ -299,7 +300,7 @@ internal sealed class ReplicaMoves : IDisposable
 
         try
         {
-            action();
+            RunOrStartOver(move, action);
         }
         catch (Exception e) when (e is LogIOException or InvalidDataException or ObjectDisposedException)
         {
@@ -309,6 +310,27 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         _replicas.Changed.Notify();
+    }
+
+    /// <summary>After a shortage the move begins again, with a new copy. Not if it lacks space: each attempt would fill the disk.</summary>
+    private void RunOrStartOver(ReplicaMove move, Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception e) when (Shortages.Classify(e) is not (Shortage.None or Shortage.Space) || move.Replica.Log.IsInterrupted)
+        {
+            ReplicationEvents.MoveStartsOver(_logger, move.Replica.TopicPartition, e.Message);
+            // After the swap, the copy is the replica's log.
+            if (FolderOf(move.Replica) == move.Target.FullPath)
+            {
+                return;
+            }
+
+            move.Target.DeleteFuture(move.Replica.TopicPartition);
+            _ = StepLaterAsync(move, MaxBackoff);
+        }
     }
 
     private void Drop(ReplicaMove move)

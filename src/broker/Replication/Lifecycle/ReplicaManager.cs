@@ -23,7 +23,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private sealed record RoleChanged(ReplicaId Id, bool HasRole) : INoSerializationVerificationNeeded;
 
     /// <summary>The log of a starting replica was created. If that failed, the replica's actor will report the error.</summary>
-    private sealed record LogPrepared(ReplicaId Id) : INoSerializationVerificationNeeded;
+    /// <param name="IsPostponed">A shortage has kept the log from opening.</param>
+    private sealed record LogPrepared(ReplicaId Id, bool IsPostponed) : INoSerializationVerificationNeeded;
 
     /// <summary>A replica's actor has ended before its first role, because it has no log.</summary>
     private sealed record StartFailed(ReplicaId Id) : INoSerializationVerificationNeeded;
@@ -73,7 +74,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         Context.ActorOf(ReplicaUpkeep.Props(host, settings), "upkeep");
         Receive<Changed>(changed => OnChanged(changed.Change));
         Receive<RoleChanged>(OnRoleChanged);
-        Receive<LogPrepared>(prepared => OnLogPrepared(prepared.Id));
+        Receive<LogPrepared>(OnLogPrepared);
         Receive<StartFailed>(failed => OnStartFailed(failed.Id));
         Receive<Deleted>(deleted => OnDeleted(deleted.Partition));
         Receive<StartsDue>(_ => BeginNext());
@@ -226,19 +227,29 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private async Task<LogPrepared> PrepareLogAsync(ReplicaId id)
     {
-        await _host.Logs.PrepareAsync(id).ConfigureAwait(false);
-        return new LogPrepared(id);
+        var isPrepared = await _host.Logs.TryPrepareAsync(id).ConfigureAwait(false);
+        return new LogPrepared(id, IsPostponed: !isPrepared);
     }
 
-    private void OnLogPrepared(ReplicaId id)
+    private void OnLogPrepared(LogPrepared prepared)
     {
-        if (_startQueue.Find(id) is { Stage: StartStage.MakesLog } start)
+        if (_startQueue.Find(prepared.Id) is not { Stage: StartStage.MakesLog } start)
         {
-            // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error, without a role, and only
-            // an actor with a role can be found here and retired.
-            start.Stage = StartStage.HasRole;
-            TellRole(start);
+            return;
         }
+
+        if (prepared.IsPostponed)
+        {
+            _host.StepDown(start.Id);
+            _someHaveNoRole = true;
+            OnStartFailed(start.Id);
+            return;
+        }
+
+        // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error, without a role, and only
+        // an actor with a role can be found here and retired.
+        start.Stage = StartStage.HasRole;
+        TellRole(start);
     }
 
     private void OnRoleChanged(RoleChanged changed)
@@ -258,6 +269,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void OnStartFailed(ReplicaId id)
     {
+        // With a log on a working disk, the next attempt may succeed.
+        _someHaveNoRole |= _host.Logs.Find(id) is { HasDiskFailed: false };
         FinishStart(id);
         BeginNext();
     }

@@ -177,6 +177,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
             return;
         }
 
+        _host.Logs.FinishRemovals();
         _measuresSpace = true;
         _host.LogDirectories.RunAsync(_host.DiskSpace.Measure).PipeTo(Self, success: () => new SpaceMeasured(), failure: error =>
         {

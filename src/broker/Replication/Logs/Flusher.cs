@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Storage;
 
 namespace Milena.Replication;
@@ -7,19 +8,21 @@ namespace Milena.Replication;
 /// Appends go on during a flush, and the next flush covers all of them with one sync (group commit). Flushes that producers wait for have several
 /// threads, because a disk syncs several files almost as fast as one, and never queue behind the flush of a whole segment. Thread-safe.
 /// </remarks>
-internal sealed class Flusher : IDisposable
+internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
 {
     private const int MaxConcurrentSyncs = 8;
 
-    private readonly FlushQueue _records = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords());
-    private readonly FlushQueue _everything = new(new DiskThreads("milena.flush", max: 1), log => log.Flush());
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+
+    private readonly FlushQueue _records = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
+    private readonly FlushQueue _everything = new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
 
     /// <summary>Queues <see cref="Log.FlushRecords"/>.</summary>
     /// <returns><inheritdoc cref="FlushAsync" path="/returns"/></returns>
     public Task FlushRecordsAsync(Log log) => _records.Enqueue(log);
 
     /// <summary>Queues <see cref="Log.Flush"/>.</summary>
-    /// <returns>Completes when the log is flushed, has failed or is closed; never if the node stops first.</returns>
+    /// <returns>Completes when the log is flushed, has failed or is closed; never if the node stops first. It outlasts a shortage.</returns>
     public Task FlushAsync(Log log) => _everything.Enqueue(log);
 
     /// <summary>Finishes what is queued.</summary>
@@ -30,7 +33,7 @@ internal sealed class Flusher : IDisposable
     }
 
     /// <summary>A log that is already queued is flushed once, up to the end that it has by then.</summary>
-    private sealed class FlushQueue(DiskThreads threads, Action<Log> flush) : IDisposable
+    private sealed class FlushQueue(DiskThreads threads, Action<Log> flush, ShortageWarnings shortages) : IDisposable
     {
         private readonly Lock _gate = new();
         private readonly Dictionary<Log, Task> _queued = [];
@@ -41,7 +44,7 @@ internal sealed class Flusher : IDisposable
             {
                 if (!_queued.TryGetValue(log, out var flushed))
                 {
-                    flushed = threads.RunAsync(() => Flush(log));
+                    flushed = FlushAsync(log);
                     _queued.Add(log, flushed);
                 }
 
@@ -51,21 +54,54 @@ internal sealed class Flusher : IDisposable
 
         public void Dispose() => threads.Stop();
 
-        private void Flush(Log log)
+        private async Task FlushAsync(Log log)
+        {
+            while (true)
+            {
+                Task? own = null;
+                try
+                {
+                    await threads.RunAsync(() => DequeueAndFlush(log, out own)).ConfigureAwait(false);
+                    return;
+                }
+                catch (LogIOException e) when (e.IsShortage() && log.Failure is null)
+                {
+                    shortages.Report(e);
+                }
+                catch (Exception e) when (e is LogIOException or ObjectDisposedException)
+                {
+                    // A failed log has reported to the error sink, and is never flushed again. A closed log was flushed by the close.
+                    return;
+                }
+
+                var next = Requeue(log, own!);
+                if (next != own)
+                {
+                    await next.ConfigureAwait(false);
+                    return;
+                }
+
+                await Task.Delay(RetryDelay).ConfigureAwait(false);
+            }
+        }
+
+        private void DequeueAndFlush(Log log, out Task? dequeued)
         {
             lock (_gate)
             {
-                _queued.Remove(log);
+                _queued.Remove(log, out dequeued);
             }
 
-            try
+            flush(log);
+        }
+
+        /// <returns>The log's next flush: the failed one, or one that was queued meanwhile.</returns>
+        private Task Requeue(Log log, Task failed)
+        {
+            lock (_gate)
             {
-                flush(log);
-            }
-            catch (Exception e) when (e is LogIOException or ObjectDisposedException)
-            {
-                // A failed log has reported to the error sink, which takes the directory offline, and is never flushed again. A log that was closed
-                // meanwhile was flushed by the close.
+                _queued.TryAdd(log, failed);
+                return _queued[log];
             }
         }
     }

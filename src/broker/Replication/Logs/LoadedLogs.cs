@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
+using Milena.Model;
 using Milena.Storage;
 
 namespace Milena.Replication;
@@ -27,14 +28,23 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                 MarkStrays(directory);
                 DeleteStrayCopies(directory);
             }
-            catch (LogIOException)
+            catch (LogIOException e) when (!PostponesStart(e))
             {
-                // The error has taken the directory offline already; the other directories serve what they hold.
+                // The other directories serve what they hold. A directory that is loaded in part must not be used.
+                directories.DiskFailed(directory.FullPath, e);
             }
         });
         SettleDuplicates();
         return FindMissing();
     }
+
+    /// <summary>A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.</summary>
+    private bool PostponesStart(LogIOException error) => Shortages.Classify(error) switch
+    {
+        Shortage.None => false,
+        Shortage.Space => directories.All.Length == 1,
+        _ => true,
+    };
 
     private Dictionary<ReplicaId, long> FindMissing()
     {
@@ -43,7 +53,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         {
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
-                var partition = new Model.TopicPartition(topic.Name, index);
+                var partition = new TopicPartition(topic.Name, index);
                 if (!topic.Partitions[index].Replicas.Contains(metadata.BrokerId) || directories.Holding(partition) is not null)
                 {
                     continue;
@@ -68,7 +78,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     private void RepairTopicId(Log log)
     {
         if (log.TopicId is { } stored && metadata.Current.FindTopic(log.TopicPartition.Topic) is { } topic
-            && Model.Uuid.ToText(stored).Zip(Model.Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) is > 0 and <= 4)
+            && Uuid.ToText(stored).Zip(Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) is > 0 and <= 4)
         {
             log.WriteTopicId(topic.Id);
             ReplicationEvents.TopicIdRepaired(logger, log.Folder);
@@ -101,7 +111,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <param name="topicId">The topic id recorded in the log's folder; null if it has none.</param>
-    private bool IsPlacedHere(Model.TopicPartition partition, Guid? topicId) =>
+    private bool IsPlacedHere(TopicPartition partition, Guid? topicId) =>
         metadata.Current.FindTopic(partition.Topic) is { } topic
         && topic.Find(partition.Partition) is { } registration
         && registration.Replicas.Contains(metadata.BrokerId)
@@ -116,7 +126,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                     ?? DirectoryIds.Unassigned,
                 (partition, folder) => ReplicationEvents.DuplicateSetAside(logger, partition, folder));
         }
-        catch (LogIOException)
+        catch (LogIOException e) when (!e.IsShortage())
         {
             // One of the two directories has just gone offline, with all logs in it.
         }

@@ -8,12 +8,14 @@ namespace Milena.Replication;
 
 /// <summary>The logs of this broker's replicas: creates, flushes, truncates, checkpoints, deletes and closes them.</summary>
 /// <remarks>Thread-safe. Methods that return a task wait for the disk on a dedicated thread; other methods that block say so.</remarks>
-public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ILogger logger)
+public sealed class ReplicaLogs(
+    ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ShortageWarnings shortages, ILogger logger)
     : IDisposable
 {
     private static readonly HashSet<string> NoPaths = [];
 
-    private readonly Dictionary<string, Flusher> _flushers = directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher());
+    private readonly Dictionary<string, Flusher> _flushers =
+        directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher(shortages));
 
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
@@ -64,29 +66,36 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         : [.. cordons.PathsIn(image), .. space.Shortages.Select(shortage => shortage.Directory)];
 
     /// <summary>
-    /// Creates a replica's log before its actor starts. Creating a log blocks on the disk, which must not happen on the threads that actors share.
+    /// Creates or reopens a replica's log before its actor starts. Both block on the disk, which must not happen on the threads that actors share.
     /// </summary>
-    public Task PrepareAsync(ReplicaId id) => Find(id) is not null ? Task.CompletedTask : directories.RunCreationAsync(() =>
+    /// <returns>False if a shortage has prevented it: the replica must start later.</returns>
+    public async Task<bool> TryPrepareAsync(ReplicaId id)
     {
+        if (Find(id) is { IsInterrupted: false })
+        {
+            return true;
+        }
+
         try
         {
-            Open(id);
+            await directories.RunCreationAsync(() => directories.ReopenIfInterrupted(Open(id).TopicPartition)).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e.IsShortage())
+        {
+            shortages.Report(e);
+            return false;
         }
         catch (Exception e) when (e is LogIOException or InvalidOperationException)
         {
             // The replica's actor meets the same error, and reports it.
+            return true;
         }
-    });
+    }
 
     /// <summary>Closes the log of a retired replica, and deletes its folder.</summary>
     /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
-    public Task DeleteAsync(TopicPartition partition, Guid topicId) => directories.RunInBackgroundAsync(() =>
-    {
-        if (directories.Find(partition, topicId) is { } log)
-        {
-            directories.Of(log).DeleteLog(partition);
-        }
-    });
+    public Task DeleteAsync(TopicPartition partition, Guid topicId) => directories.RunInBackgroundAsync(() => directories.Delete(partition, topicId));
 
     /// <summary>Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.</summary>
     public void FlushIfDue(Log log)
@@ -118,19 +127,38 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     /// <exception cref="InvalidOperationException">The node is stopping.</exception>
     public Task TruncateAsync(Log log, Action<Log> truncation)
     {
-        var task = new Task(
-            () =>
-            {
-                truncation(log);
-                log.Flush();
-                directories.Of(log).LowerCheckpoints(log);
-                // A repair may have raised the start, and followers report only a durable one.
-                directories.Of(log).PersistLogStart(log);
-            },
-            TaskCreationOptions.RunContinuationsAsynchronously);
+        var task = new Task(() => TruncateDurably(log, truncation), TaskCreationOptions.RunContinuationsAsynchronously);
         return _truncating.Enqueue(task.RunSynchronously)
             ? task
             : throw new InvalidOperationException("The node is stopping, and truncates no more logs.");
+    }
+
+    private void TruncateDurably(Log log, Action<Log> truncation)
+    {
+        try
+        {
+            truncation(log);
+            log.Flush();
+            directories.Of(log).LowerCheckpoints(log);
+            // A repair may have raised the start, and followers report only a durable one.
+            directories.Of(log).PersistLogStart(log);
+        }
+        catch (LogIOException e)
+        {
+            // Nothing may be appended before the truncation is durable. Reopening the log makes it so.
+            log.Interrupt(e);
+            throw;
+        }
+    }
+
+    /// <summary>Continues the removals of folders that a shortage has postponed, in the background.</summary>
+    public void FinishRemovals()
+    {
+        foreach (var directory in directories.All.Where(directory => directory.HasPostponedRemovals && !directories.IsOffline(directory.FullPath)))
+        {
+            // A disk error takes the directory offline, and is logged there.
+            _ = directories.RunInBackgroundAsync(directory.FinishRemovals);
+        }
     }
 
     /// <summary>Writes the checkpoint files of all working directories.</summary>
@@ -148,6 +176,10 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         try
         {
             directory.WriteCheckpoints();
+        }
+        catch (LogIOException e) when (e.IsShortage())
+        {
+            shortages.Report(e);
         }
         catch (LogIOException e)
         {

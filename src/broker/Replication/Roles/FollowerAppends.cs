@@ -32,7 +32,7 @@ internal sealed class FollowerAppends(
         }
         catch (LogIOException e)
         {
-            GoOffline(fetched.Reply, e);
+            OnWriteFailed(fetched.Reply, e);
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class FollowerAppends(
         }
         catch (LogIOException e)
         {
-            GoOffline(reply, e);
+            OnWriteFailed(reply, e);
         }
     }
 
@@ -204,10 +204,11 @@ internal sealed class FollowerAppends(
         role.NotifyChanged();
     }
 
-    private void GoOffline(TaskCompletionSource<FollowResult> reply, LogIOException error)
+    private void OnWriteFailed(TaskCompletionSource<FollowResult> reply, LogIOException error)
     {
-        role.LogWriteFailure(error);
         reply.SetResult(new FollowResult(ErrorCode.KafkaStorageError, null));
-        role.GoOffline();
+        role.OnWriteFailed(error);
+        // Producers wait for all in-sync replicas.
+        if (!role.IsOffline) host.StepDown(replica.Id);
     }
 }

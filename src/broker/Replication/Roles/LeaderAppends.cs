@@ -83,9 +83,8 @@ internal sealed class LeaderAppends(
         }
         catch (LogIOException e)
         {
-            role.LogWriteFailure(e);
             while (added.TryDequeue(out var failed)) Reject(failed.Append, ErrorCode.KafkaStorageError);
-            role.GoOffline();
+            OnWriteFailed(e);
             return;
         }
 
@@ -187,9 +186,8 @@ internal sealed class LeaderAppends(
         }
         catch (LogIOException e)
         {
-            role.LogWriteFailure(e);
             Reject(append, ErrorCode.KafkaStorageError);
-            role.GoOffline();
+            OnWriteFailed(e);
             return;
         }
         catch (Exception)
@@ -206,6 +204,15 @@ internal sealed class LeaderAppends(
         }
         else if (sequenceGapGrace.Covers(result.Error)) Reject(append, ErrorCode.NotLeaderOrFollower);
         else Reject(append, result.Error, result.Message);
+    }
+
+    private void OnWriteFailed(LogIOException error)
+    {
+        role.OnWriteFailed(error);
+        if (!role.IsLeader) return;
+        // The shortage may be over before the producer's next batch, which must not overtake the rejected one.
+        sequenceGapGrace.Start();
+        leader.HandOver();
     }
 
     private void Acknowledge(Append append, in AppendResult result)

@@ -48,7 +48,8 @@ internal sealed class LeaderRole(
             replica.PublishFollowers(leader.Followers);
             CountOwnCopy(leader);
             // A producer's batch may have been rejected before this broker became leader.
-            if (replica.Log.ProducerCount > 0) sequenceGapGrace.Start();
+            var wasInterrupted = host.Directory.InterruptedLeadership(replica.Id) is not null;
+            if (replica.Log.ProducerCount > 0 || wasInterrupted) sequenceGapGrace.Start();
         });
     }
 

@@ -90,7 +90,7 @@ internal sealed class MirrorLeader(
         }
         catch (LogIOException e)
         {
-            return GoOffline(e);
+            return OnWriteFailed(e);
         }
 
         leader.OnAppended();
@@ -112,14 +112,17 @@ internal sealed class MirrorLeader(
         }
         catch (LogIOException e)
         {
-            return GoOffline(e);
+            return OnWriteFailed(e);
         }
     }
 
-    private AppendOutcome GoOffline(LogIOException error)
+    private AppendOutcome OnWriteFailed(LogIOException error)
     {
-        role.LogWriteFailure(error);
-        role.GoOffline();
-        return AppendOutcome.Failed(ErrorCode.KafkaStorageError, "The disk here has failed.");
+        role.OnWriteFailed(error);
+        if (role.IsOffline) return AppendOutcome.Failed(ErrorCode.KafkaStorageError, "The disk here has failed.");
+        // The batches before a roll may have been appended.
+        if (replica.Log.Failure is null) leader.OnAppended();
+        leader.HandOver();
+        return AppendOutcome.Failed(ErrorCode.KafkaStorageError, error.Message);
     }
 }

@@ -153,8 +153,7 @@ internal sealed class RepairScheduler(
         }
         catch (LogIOException e)
         {
-            role.LogWriteFailure(e);
-            role.GoOffline();
+            role.OnWriteFailed(e);
         }
         finally
         {

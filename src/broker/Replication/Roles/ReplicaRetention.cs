@@ -39,7 +39,7 @@ internal sealed class ReplicaRetention(
         {
             move.Reply.SetResult((error, -1));
         }
-        else if (offset <= replica.History.LogStartOffset)
+        else if (offset <= replica.Log.PersistedStartOffset)
         {
             move.Reply.SetResult((ErrorCode.None, replica.History.LogStartOffset));
         }
@@ -53,7 +53,8 @@ internal sealed class ReplicaRetention(
         }
         else
         {
-            MoveStartAsLeader(offset, move);
+            // After a shortage, the start may have moved without being durable.
+            MoveStartAsLeader(Math.Max(offset, replica.History.LogStartOffset), move);
         }
     }
 

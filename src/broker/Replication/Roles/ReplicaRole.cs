@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -43,6 +44,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     public int Epoch => replica.Leadership.Epoch;
     public bool IsLeader => State == ReplicaState.Leader;
     public bool IsOffline => State == ReplicaState.Offline;
+    public bool HasDiskFailed => replica.Log.HasDiskFailed || host.LogDirectories.IsOffline(Path.GetDirectoryName(replica.Log.Folder)!);
     public bool FollowsLeader => State == ReplicaState.Follower && replica.Leadership.Leader != PartitionRegistration.NoLeader;
 
     /// <summary>Whether the replica is online and does not lead in this epoch, which is its current one.</summary>
@@ -98,7 +100,18 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         EnterStopped(ErrorCode.NotLeaderOrFollower);
     }
 
-    public void LogWriteFailure(LogIOException error) => logger.Error(error, "{0} cannot be written in epoch {1}", replica.TopicPartition, Epoch);
+    /// <summary>A failed disk takes the replica offline. A shortage fails only the caller's operation.</summary>
+    public void OnWriteFailed(LogIOException error, string failure = "the log cannot be written")
+    {
+        if (!HasDiskFailed)
+        {
+            host.ShortageWarnings.Report(error);
+            return;
+        }
+
+        logger.Error(error, "{0} in epoch {1}: {2}", replica.TopicPartition, Epoch, failure);
+        GoOffline();
+    }
 
     /// <summary>Runs the action unless the replica is offline. A disk error takes the replica offline.</summary>
     public void WithDisk(string failure, Action action)
@@ -110,8 +123,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         }
         catch (LogIOException e)
         {
-            logger.Error(e, "{0}: {1}", replica.TopicPartition, failure);
-            GoOffline();
+            OnWriteFailed(e, failure);
         }
     }
 
@@ -154,6 +166,8 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         State = state;
         replica.Leadership = new Leadership(leader, epoch, IsLeader, IsOffline);
         host.Directory.Add(replica);
+        // Before its first role, the replica could not be found and told.
+        if (replica.Log.IsInterrupted) replica.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
     }
 
     private void EnterStopped(ErrorCode errorOfPending)

@@ -124,7 +124,7 @@ internal sealed class CompactionPass(
     /// <returns>The number of segments replaced; 0 if the log has changed meanwhile.</returns>
     private int CleanSome(ReadOnlySpan<Segment> segments, BatchCleaner cleaner)
     {
-        var usable = log.Environment.Disk.Space(log.Folder).UsableBytes;
+        var usable = log.Environment.Disk.Space(Path.GetDirectoryName(log.Folder)!).UsableBytes;
         var capacity = usable / SpacePerByte;
         if (capacity < segments[0].Size)
             throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");

@@ -10,12 +10,14 @@ namespace Milena.Storage;
 public sealed class DiskThreads(string name, int max)
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly object _gate = new();
     private readonly Queue<Task> _due = new();
     private int _threads;
     private int _idle;
     private bool _isStopping;
+    private bool _isStartPostponed;
 
     /// <returns>
     /// A task that completes with <paramref name="action"/>, and never after <see cref="Stop"/>. Its continuations run on the thread pool.
@@ -31,15 +33,7 @@ public sealed class DiskThreads(string name, int max)
             }
 
             _due.Enqueue(task);
-            if (_due.Count > _idle && _threads < max)
-            {
-                new Thread(Run) { IsBackground = true, Name = name }.Start();
-                _threads++;
-            }
-            else
-            {
-                Monitor.Pulse(_gate);
-            }
+            WakeOrStartThread();
         }
 
         return task;
@@ -55,6 +49,40 @@ public sealed class DiskThreads(string name, int max)
             while (_threads > 0)
             {
                 Monitor.Wait(_gate);
+            }
+        }
+    }
+
+    private void WakeOrStartThread()
+    {
+        if (_due.Count <= _idle || _threads >= max || _isStartPostponed)
+        {
+            Monitor.Pulse(_gate);
+            return;
+        }
+
+        try
+        {
+            new Thread(Run) { IsBackground = true, Name = name }.Start();
+            _threads++;
+        }
+        catch (OutOfMemoryException)
+        {
+            // The system has no thread to give. The queued actions wait for a running thread, or for the next attempt.
+            _isStartPostponed = true;
+            _ = StartThreadLaterAsync();
+        }
+    }
+
+    private async Task StartThreadLaterAsync()
+    {
+        await Task.Delay(StartRetryDelay).ConfigureAwait(false);
+        lock (_gate)
+        {
+            _isStartPostponed = false;
+            if (!_isStopping)
+            {
+                WakeOrStartThread();
             }
         }
     }

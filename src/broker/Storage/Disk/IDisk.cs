@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -17,13 +18,16 @@ public enum FileOpenMode
 /// <summary>The file operations that a log needs, so that tests can tear, fill, slow down and corrupt a disk.</summary>
 /// <remarks>
 /// Every failure is an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>; a missing file is a
-/// <see cref="FileNotFoundException"/>. Running out of file descriptors is no disk failure, and throws <see cref="LogIOException"/>. Thread-safe.
+/// <see cref="FileNotFoundException"/>. An error that is a <see cref="Shortage"/> is no disk failure. Thread-safe.
 /// </remarks>
 public interface IDisk
 {
     OpenFiles OpenFiles { get; }
 
     IDiskFile Open(string path, FileOpenMode opening);
+
+    /// <summary>Whether the system allows no file or folder with this name.</summary>
+    bool IsReservedName(string name);
 
     bool FileExists(string path);
 
@@ -99,6 +103,20 @@ public static class DiskExtensions
 {
     /// <summary>Whether a failing disk throws this exception. Only these exceptions take a log directory offline.</summary>
     public static bool IsDiskError(this Exception exception) => exception is IOException or UnauthorizedAccessException;
+
+    /// <summary>Also a lack of memory can stop a change of files halfway.</summary>
+    public static bool IsDiskErrorOrShortage(this Exception exception) => exception.IsDiskError() || exception.IsShortage();
+
+    /// <summary>Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a folder.</summary>
+    internal static void WriteProbe(this IDisk disk, string folder)
+    {
+        var path = Path.Combine(folder, "probe" + LogFiles.TemporarySuffix);
+        using (var file = disk.Open(path, FileOpenMode.ReadWrite))
+        {
+            file.Write(0, [0]);
+        }
+        disk.DeleteFile(path);
+    }
 
     public static byte[] ReadAll(this IDisk disk, string path)
     {

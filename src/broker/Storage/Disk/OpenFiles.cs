@@ -27,6 +27,16 @@ public sealed class OpenFiles(int max)
         }
     }
 
+    /// <summary>Closes the files of a folder, except those that are in use at this moment.</summary>
+    internal void CloseAllIn(string folder)
+    {
+        var prefix = folder + Path.DirectorySeparatorChar;
+        lock (_lock)
+        {
+            foreach (var file in _files.Where(file => file.Path.StartsWith(prefix, StringComparison.Ordinal))) file.TryClose();
+        }
+    }
+
     internal void Add(LazyFile file)
     {
         lock (_lock)

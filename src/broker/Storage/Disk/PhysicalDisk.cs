@@ -14,13 +14,15 @@ public sealed class PhysicalDisk : IDisk
     private static int HeldByAnother { get; } = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
 
     // Half for the logs; the other half is for connections and for what is open only for a moment.
-    public OpenFiles OpenFiles { get; } = new(max: FileDescriptors.Limit / 2);
+    public OpenFiles OpenFiles { get; private init; } = new(max: FileDescriptors.Limit / 2);
 
-    public IDiskFile Open(string path, FileOpenMode opening) => WithDescriptor(() => new PhysicalFile(TryOpen(path, opening) ?? File.OpenHandle(
-        path,
-        opening == FileOpenMode.ReadWrite ? FileMode.OpenOrCreate : FileMode.Open,
-        opening == FileOpenMode.Read ? FileAccess.Read : FileAccess.ReadWrite,
-        FileShare.ReadWrite | FileShare.Delete)));
+    /// <summary>The same disk, for a log whose few open files must not be closed in favour of other logs.</summary>
+    public static PhysicalDisk WithOwnDescriptors(int count) => new() { OpenFiles = new OpenFiles(count) };
+
+    public IDiskFile Open(string path, FileOpenMode opening) =>
+        WithDescriptor(() => new PhysicalFile(TryOpen(path, opening) ?? OpenThroughRuntime(path, opening)));
+
+    public bool IsReservedName(string name) => OperatingSystem.IsWindows() && FileNames.IsWindowsDevice(name);
 
     public bool FileExists(string path) => File.Exists(path);
 
@@ -38,7 +40,7 @@ public sealed class PhysicalDisk : IDisk
     {
         try
         {
-            File.Delete(path);
+            BusyFiles.Run(path, () => File.Delete(path));
         }
         catch (DirectoryNotFoundException)
         {
@@ -46,11 +48,11 @@ public sealed class PhysicalDisk : IDisk
         }
     }
 
-    public void DeleteFolder(string path) => Directory.Delete(path, recursive: true);
+    public void DeleteFolder(string path) => BusyFiles.Run(path, () => Directory.Delete(path, recursive: true));
 
-    public void MoveFile(string from, string to) => File.Move(from, to, overwrite: true);
+    public void MoveFile(string from, string to) => BusyFiles.Run(to, () => File.Move(from, to, overwrite: true));
 
-    public void MoveFolder(string from, string to) => Directory.Move(from, to);
+    public void MoveFolder(string from, string to) => BusyFiles.Run(from, () => Directory.Move(from, to));
 
     public IReadOnlyList<string> Files(string folder) => WithDescriptor(() => Directory.GetFiles(folder));
 
@@ -64,6 +66,7 @@ public sealed class PhysicalDisk : IDisk
 
     public (long TotalBytes, long UsableBytes) Space(string folder)
     {
+        if (OperatingSystem.IsWindows()) return WindowsVolume.MeasureSpace(folder);
         var drive = new DriveInfo(folder);
         return (drive.TotalSize, drive.AvailableFreeSpace);
     }
@@ -83,6 +86,16 @@ public sealed class PhysicalDisk : IDisk
         {
             return null;
         }
+    }
+
+    private static SafeFileHandle OpenThroughRuntime(string path, FileOpenMode opening)
+    {
+        var mode = opening == FileOpenMode.ReadWrite ? FileMode.OpenOrCreate : FileMode.Open;
+        var access = opening == FileOpenMode.Read ? FileAccess.Read : FileAccess.ReadWrite;
+        SafeFileHandle OpenHandle() => File.OpenHandle(path, mode, access, FileShare.ReadWrite | FileShare.Delete);
+
+        // On other systems, only missing permissions deny access here.
+        return OperatingSystem.IsWindows() ? BusyFiles.Run(path, OpenHandle) : OpenHandle();
     }
 
     /// <summary>Opens a file with one system call. .NET adds four for an advisory lock that logs do not need.</summary>
@@ -121,7 +134,7 @@ public sealed class PhysicalDisk : IDisk
             }
             catch (IOException error) when (FileDescriptors.AreExhausted(error))
             {
-                if (!OpenFiles.TryCloseOne())
+                if (!Instance.OpenFiles.TryCloseOne())
                 {
                     throw new LogIOException(
                         $"No file descriptor is left of {FileDescriptors.Limit}: raise the limit (ulimit -n), or lower the number of connections.",

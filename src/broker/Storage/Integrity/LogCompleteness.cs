@@ -32,7 +32,7 @@ internal sealed class LogCompleteness(
         }
         catch (LogIOException)
         {
-            // The log has reported to the error sink, which takes the replica offline.
+            // The log has reported to the error sink, which reopens it or takes the replica offline.
         }
     }
 

@@ -170,6 +170,10 @@ internal sealed class KeyRun : IDisposable
                 if (_file.Read(firstPage * PageBytes, pages) < pages.Length) throw new KeyRunDamagedException(this, "it ends early");
             }
         }
+        catch (IOException error) when (error.IsShortage())
+        {
+            throw new LogIOException(error.Message, error);
+        }
         catch (Exception error) when (error.IsDiskError() && error is not LogIOException)
         {
             throw new KeyRunDamagedException(this, error.Message);

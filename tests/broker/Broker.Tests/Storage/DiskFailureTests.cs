@@ -7,7 +7,7 @@ namespace Milena.Broker.Tests.Storage;
 public sealed class DiskFailureTests
 {
     [Fact]
-    public void A_full_disk_is_reported_once_and_leaves_the_log_as_it_was_before_the_append()
+    public void A_full_disk_is_no_failed_one_and_leaves_the_log_as_it_was_before_the_append()
     {
         var fixture = new LogFixture();
         for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain());
@@ -15,13 +15,11 @@ public sealed class DiskFailureTests
         fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes + 40;
         Assert.Throws<LogIOException>(() => fixture.Append(Batches.Plain()));
         Assert.Throws<LogIOException>(() => fixture.Append(Batches.Plain()));
-        Assert.Throws<LogIOException>(() => fixture.Log.Read(0, 10, 10, true, out _));
-        var (directory, error) = Assert.Single(fixture.Failures);
-        Assert.Equal(Path.GetDirectoryName(LogFixture.Folder), directory);
-        Assert.Contains("No space left", error.Message);
+        Assert.Equal(before, LogFixture.ReadAll(fixture.Log));
+        Assert.Empty(fixture.Failures);
         Assert.Equal(before.Length, fixture.Disk.FileLength(LogFiles.Path(LogFixture.Folder, 0, ".log")));
 
-        fixture.Log.Close();
+        fixture.Log.Dispose();
         fixture.Disk.CapacityBytes = long.MaxValue;
         using var log = fixture.Open(cleanShutdown: false);
         Assert.Equal(0, log.Recovery.BytesCut);

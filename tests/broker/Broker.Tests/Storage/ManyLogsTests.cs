@@ -319,8 +319,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
         {
             if (operation == DiskOperation.Write && path.Contains(TopicIdFile.Name)) _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
         };
-        Assert.Throws<LogIOException>(() => Create(directory, later, ids[later]));
-        Assert.Contains("No space", Assert.Single(_failures).Message);
+        Assert.Contains("No space", Assert.Throws<LogIOException>(() => Create(directory, later, ids[later])).Message);
+        Assert.Empty(_failures);
         Assert.Equal([Orders], directory.Logs.Keys);
 
         _disk.Fault = null;

@@ -36,10 +36,23 @@ public sealed class OpenFileTests
         LogFixture.ReadAll(fixture.Log);
         Assert.InRange(fixture.Disk.Handles, 1, 5);
         fixture.Log.AdvanceLogStartOffset(fixture.Log.LogEndOffset);
-        fixture.Log.Dispose();
-        fixture.Disk.DeleteFolder(LogFixture.Folder);
+        fixture.Time.Advance(TimeSpan.FromDays(1));
+        fixture.Log.DeleteFilesDue();
         Assert.Equal(expected, held!.ToArray());
         Assert.Empty(fixture.Failures);
+    }
+
+    [Fact]
+    public void More_slices_than_descriptors_can_wait_for_a_slow_consumer()
+    {
+        var fixture = FixtureOf(Segments);
+        var expected = LogFixture.ReadAll(fixture.Log);
+        fixture.Reopen();
+        fixture.Disk.OpenFiles = new OpenFiles(max: 4);
+        var slices = fixture.Log.Segments.All
+            .Select(segment => fixture.Log.Read(segment.BaseOffset, long.MaxValue, 1000, atLeastOneBatch: false, out _)!).ToList();
+        Assert.InRange(fixture.Disk.Handles, 1, 5);
+        Assert.Equal(expected, slices.SelectMany(slice => slice.ToArray()));
     }
 
     [Fact]

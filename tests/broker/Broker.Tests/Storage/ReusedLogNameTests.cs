@@ -9,7 +9,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
 {
     private static readonly TopicPartition Orders = new("orders", 0);
 
-    private readonly FaultyDisk _disk = new();
+    private readonly FaultyDisk _disk = new(DiskRules.Of("linux"));
 
     [Fact]
     public void A_log_that_follows_a_deleted_one_is_whole_after_a_crash()

@@ -128,6 +128,16 @@ internal sealed class TestCluster : IAsyncDisposable
         await node!.StopAsync();
     }
 
+    /// <summary>Gives each broker an empty disk with these rules, and starts it.</summary>
+    public void StartNodesOn(DiskRules rules)
+    {
+        foreach (var id in Ids)
+        {
+            _disks[id] = new FaultyDisk(rules);
+            StartNode(id);
+        }
+    }
+
     public FaultyDisk DiskOf(int id) => _disks[id];
 
     /// <summary>

@@ -1,0 +1,187 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+/// <summary>Seeded runs of a log's operations, each of which may meet a shortage at any step, against a log that meets none.</summary>
+public sealed class LogShortageTests
+{
+    private const int Steps = 200;
+
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 3_000));
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void An_operation_that_is_repeated_after_a_shortage_has_its_effect_once(int seed)
+    {
+        var run = new Run(seed);
+        for (var step = 0; step < Steps; step++)
+        {
+            run.TakeStep();
+            run.CompareLogs();
+        }
+
+        Assert.True(run.Shortages.Failures > 0);
+    }
+
+    private sealed class Run : IDiskErrorSink
+    {
+        private const int MaxAttempts = 100;
+        private static readonly TopicPartition Orders = new("orders", 0);
+
+        private readonly Random _random;
+        private readonly LogFixture _model;
+        private readonly FaultyDisk _disk;
+        private readonly LogEnvironment _environment;
+        private LogDirectory _directory;
+        private long _producer;
+        private int _epoch;
+
+        public Run(int seed)
+        {
+            _random = new Random(seed);
+            _model = new LogFixture(new LogSettings { SegmentBytes = _random.Next(400, 2000), IndexIntervalBytes = 100, FileDeleteDelayMs = 0 });
+            _disk = new FaultyDisk(DiskRules.Of(DiskRules.Systems[seed % 3])) { OpenFiles = new OpenFiles(max: 1 + (seed % 4)) };
+            _environment = _model.Environment with { Disk = _disk, Errors = this };
+            Shortages = new DiskShortages(_disk);
+            _directory = LoadDirectory();
+            _directory.BindNewLog(_directory.OpenLog(Orders, _model.Settings), Uuid.New(_random));
+        }
+
+        public DiskShortages Shortages { get; }
+
+        private Log Log => _directory.Logs[Orders];
+
+        public void DiskFailed(string logDirectory, Exception error) => Assert.Fail($"A shortage counts as a failed disk: {error}");
+
+        public void TakeStep()
+        {
+            switch (_random.Next(14))
+            {
+                case < 5:
+                    Append(Batches.Idempotent(++_producer, 0, 0, records: 1));
+                    break;
+                case 5:
+                    Append(Batches.Idempotent(++_producer, 0, 0, records: 1, transactional: true));
+                    AbortTransaction();
+                    break;
+                case 6:
+                    Apply(log => log.Roll());
+                    break;
+                case 7:
+                    Apply(log => log.Flush());
+                    Repeat(_directory.WriteCheckpoints);
+                    break;
+                case 8:
+                    Truncate();
+                    break;
+                case 9:
+                    var start = _random.NextInt64(Log.LogStartOffset, Log.HighWatermark + 1);
+                    Apply(log => log.AdvanceLogStartOffset(start));
+                    Repeat(() => _directory.PersistLogStart(Log));
+                    Apply(log => log.DeleteFilesDue());
+                    break;
+                case 10:
+                    _epoch++;
+                    Apply(log => log.AssignLeaderEpoch(_epoch));
+                    break;
+                case 11 or 12:
+                    Apply(log => log.OnHighWatermark(log.LogEndOffset));
+                    break;
+                default:
+                    CutPowerAfterFlush();
+                    break;
+            }
+        }
+
+        public void CompareLogs()
+        {
+            var expected = _model.Log;
+            Assert.Equal((expected.LogStartOffset, expected.LogEndOffset), (Log.LogStartOffset, Log.LogEndOffset));
+            Assert.Equal(expected.HighWatermark, Log.HighWatermark);
+            Assert.Equal(LogFixture.ReadAll(expected), LogFixture.ReadAll(Log));
+            Assert.Equal(AbortMarkersOf(expected), AbortMarkersOf(Log));
+            Assert.False(Log.NeedsRepair);
+            Assert.False(Log.MayBeIncomplete);
+        }
+
+        private static IEnumerable<long> AbortMarkersOf(Log log) =>
+            log.AbortedTransactions(log.LogStartOffset, log.LogEndOffset).Select(aborted => aborted.LastOffset).Where(at => at > log.LogStartOffset);
+
+        private void Append(byte[] batch) => Apply(log => Assert.Equal(ErrorCode.None, log.Append(batch, _epoch).Error));
+
+        private void AbortTransaction()
+        {
+            var offset = Log.LogEndOffset;
+            Apply(log =>
+            {
+                // A log recognizes no repeated marker.
+                if (log.LogEndOffset == offset) log.Append(Batches.Marker(_producer, 0, commit: false), _epoch, AppendOrigin.Coordinator);
+            });
+        }
+
+        /// <summary>As a follower does it.</summary>
+        private void Truncate()
+        {
+            var offset = _random.NextInt64(Log.HighWatermark, Log.LogEndOffset + 3);
+            var startsOver = offset > Log.LogEndOffset;
+            Apply(log =>
+            {
+                if (startsOver) log.TruncateFullyAndStartAt(offset);
+                else log.TruncateTo(offset);
+                log.Flush();
+            });
+            Repeat(() => _directory.LowerCheckpoints(Log));
+            Log.OnHighWatermark(_model.Log.HighWatermark);
+            _epoch++;
+        }
+
+        private void CutPowerAfterFlush()
+        {
+            Repeat(() => Log.Flush());
+            _directory.Dispose();
+            _disk.Crash(_random);
+            _directory = LoadDirectory();
+            Assert.Equal(0, Log.ExpectedEndOffset);
+            Log.MarkComplete();
+            Log.OnHighWatermark(_model.Log.HighWatermark);
+        }
+
+        private LogDirectory LoadDirectory()
+        {
+            Assert.True(LogDirectory.TryOpen("/data", "AAAAAAAAAAAAAAAAAAAAAQ", 1, _environment, out var directory, out var problem), problem);
+            directory!.LoadLogs(_ => _model.Settings, threads: 1);
+            return directory;
+        }
+
+        private void Apply(Action<Log> operation)
+        {
+            operation(_model.Log);
+            Repeat(() => operation(Log));
+        }
+
+        /// <summary>Each attempt, and each reopening before it, may meet a new shortage.</summary>
+        private void Repeat(Action operation)
+        {
+            for (var attempt = 0; ; attempt++)
+            {
+                try
+                {
+                    if (_random.Next(4) > 0) Shortages.BeginAny(_random);
+                    if (Log.IsInterrupted) _directory.ReopenLog(Log);
+                    operation();
+                    return;
+                }
+                catch (LogIOException) when (attempt < MaxAttempts)
+                {
+                    Assert.False(Log.HasDiskFailed);
+                }
+                finally
+                {
+                    Shortages.End();
+                }
+            }
+        }
+    }
+}

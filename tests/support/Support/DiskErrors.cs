@@ -1,0 +1,13 @@
+using Milena.Model;
+
+namespace Milena.Support;
+
+/// <summary>Shortages, as the runtime throws them.</summary>
+public static class DiskErrors
+{
+    public static IOException NoSpace() => new("No space left on device.", hresult: 28);
+
+    public static IOException NoDescriptor() => new("Too many open files.", hresult: 24);
+
+    public static IOException InUse(string path) => new($"'{path}' is in use.", Shortages.SharingViolation);
+}
