@@ -1,9 +1,15 @@
+using Milena.Model;
+
 namespace Milena.Host;
 
 /// <summary>Why a node ended by itself.</summary>
 /// <param name="StartAgain">True if the process is healthy and should restart the node, because the cluster has continued without it.</param>
 /// <param name="IsMisconfigured">Another start would end in the same way until the configuration is changed.</param>
-public sealed record NodeExit(string Reason, bool StartAgain, bool IsMisconfigured = false);
+public sealed record NodeExit(string Reason, bool StartAgain, bool IsMisconfigured = false)
+{
+    /// <summary>A resource is short, so the next start should not follow at once.</summary>
+    internal bool IsShortage { get; init; }
+}
 
 /// <summary>Ends a node from within: its parts report here why it cannot continue. The first reason counts. Thread-safe.</summary>
 internal sealed class NodeTerminator
@@ -21,6 +27,19 @@ internal sealed class NodeTerminator
 
     /// <summary>The process has to end with a failure.</summary>
     public void Fail(string reason) => End(new NodeExit(reason, StartAgain: false));
+
+    /// <summary>Like <see cref="Fail(string)"/>, unless the cause is a shortage: the node then starts again when that is over.</summary>
+    public void Fail(string reason, Exception cause)
+    {
+        if (cause.IsShortage())
+        {
+            End(new NodeExit($"A shortage keeps it from writing its files: {cause.Message}", StartAgain: true) { IsShortage = true });
+        }
+        else
+        {
+            Fail(reason);
+        }
+    }
 
     /// <summary>The process has to end, and would end again until its configuration is changed.</summary>
     public void Reject(string reason) => End(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));

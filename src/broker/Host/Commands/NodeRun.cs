@@ -45,11 +45,12 @@ public static class NodeRun
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
             await using var health = configuration.MetricsListen is { } metrics ? await HealthEndpoints.StartAsync(metrics, logs) : null;
+            var starter = new NodeStarter(configuration, logs);
             while (true)
             {
                 health?.Node = null;
                 health?.Metrics = null;
-                await using var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, stop.Token);
+                await using var node = await starter.StartNodeAsync(stop.Token);
                 health?.Node = node.Health;
                 health?.Metrics = node.Metrics;
                 using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);

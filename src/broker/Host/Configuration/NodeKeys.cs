@@ -74,4 +74,15 @@ public static class NodeKeys
 }
 
 /// <summary>The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.</summary>
-public sealed class StartupException(string message) : Exception(message);
+public sealed class StartupException : Exception
+{
+    public StartupException(string message)
+        : base(message)
+    {
+    }
+
+    internal StartupException(string message, Exception? cause)
+        : base(message, cause)
+    {
+    }
+}

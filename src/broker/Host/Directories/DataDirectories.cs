@@ -38,7 +38,7 @@ public sealed class DataDirectories : IDisposable
             }
             catch (LogIOException)
             {
-                // This directory is offline now. Continue with the others.
+                // This directory is offline now, or its marker keeps an old epoch, which proves nothing. Continue with the others.
             }
         }
     }
@@ -57,7 +57,8 @@ public sealed class DataDirectories : IDisposable
         var setting = configuration.Kafka.Find("metadata.log.dir") is null ? "--data" : "metadata.log.dir";
         return new StartupException(
             $"The directory '{MetadataPathOf(configuration)}' cannot be used: {error.Message.TrimEnd('.')}. "
-            + $"Let the user that runs this node create and write it, or choose another directory with {setting}.");
+            + $"Let the user that runs this node create and write it, or choose another directory with {setting}.",
+            error);
     }
 
     /// <summary>The cluster that the directories belong to already; null where all of them are new.</summary>
@@ -95,7 +96,7 @@ public sealed class DataDirectories : IDisposable
             var problems = PathsOf(configuration).Select(path => Add(logs, path, clusterId, configuration.NodeId, environment)).ToList();
             if (logs.All.IsEmpty)
             {
-                throw Rejection(problems[0]!);
+                throw Rejection(problems[0]!, logs.Failures.First().Value);
             }
 
             var shared = logs.All.FirstOrDefault(directory => directory.FullPath == metadataPath);
@@ -111,9 +112,18 @@ public sealed class DataDirectories : IDisposable
     /// <summary>Closes the metadata log's directory where it is not one of <c>log.dirs</c>, which their own owner closes.</summary>
     public void CloseMetadata()
     {
-        if (_ownsMetadata)
+        if (!_ownsMetadata)
+        {
+            return;
+        }
+
+        try
         {
             Metadata.Close();
+        }
+        catch (LogIOException e) when (e.IsShortage())
+        {
+            // The directory is closed without its marker, which the metadata log does not need: every start checks that log.
         }
     }
 
@@ -142,7 +152,8 @@ public sealed class DataDirectories : IDisposable
         return logs.IsOffline(path) ? problem : throw Rejection(problem);
     }
 
-    private static StartupException Rejection(string problem) => new($"{problem} Give this node a directory of its own with --data.");
+    private static StartupException Rejection(string problem, Exception? cause = null) =>
+        new($"{problem} Give this node a directory of its own with --data.", cause);
 
     private static List<string> PathsOf(NodeConfiguration configuration) =>
         [.. configuration.DataDirectory.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -176,7 +187,7 @@ public sealed class DataDirectories : IDisposable
     }
 
     private static bool HoldsPartitions(string path, IDisk disk) =>
-        disk.FolderExists(path) && disk.Folders(path).Any(folder => TopicPartition.TryParse(Path.GetFileName(folder), out _));
+        disk.FolderExists(path) && disk.Folders(path).Any(folder => LogFiles.TryParseFolder(Path.GetFileName(folder), out _, out _));
 
     /// <summary>Returns null if the disk fails. Whether the node can run without the directory is decided when it is opened.</summary>
     private static MetaProperties? TryRead(IDisk disk, string path, out string problem)
@@ -185,7 +196,7 @@ public sealed class DataDirectories : IDisposable
         {
             return MetaProperties.TryRead(disk, path, out problem);
         }
-        catch (Exception e) when (e.IsDiskError())
+        catch (Exception e) when (e.IsDiskError() && !e.IsShortage())
         {
             problem = "";
             return null;

@@ -34,7 +34,8 @@ internal static partial class StartupLogLoader
         try
         {
             return disk.Folders(path)
-                .Any(folder => TopicPartition.TryParse(Path.GetFileName(folder), out var partition) && partition.Topic != TopicNames.ClusterMetadata);
+                .Any(folder => LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out _)
+                    && partition.Topic != TopicNames.ClusterMetadata);
         }
         catch (Exception e) when (e.IsDiskError())
         {

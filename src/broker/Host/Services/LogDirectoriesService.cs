@@ -54,7 +54,7 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
     {
         if (path == directories.Metadata.FullPath)
         {
-            terminator.Fail($"The disk under {path}, which holds the metadata log, failed: {Advice(error)}");
+            terminator.Fail($"The disk under {path}, which holds the metadata log, failed: {Advice(error)}", error);
         }
         else if (directories.Logs.AllOffline)
         {
@@ -70,9 +70,9 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
     private async Task EndWithoutDirectoriesAsync(string path, Exception error)
     {
         await lifecycle.LeaveAsync(lifecycle.HandOverTimeout);
-        terminator.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}");
+        terminator.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}", error);
     }
 
     private static string Advice(Exception error) =>
-        $"{error.Message.TrimEnd('.')}. Repair the disk or free space on it, and start the node again.";
+        $"{error.Message.TrimEnd('.')}. Repair the disk, and start the node again.";
 }

@@ -24,6 +24,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public const string ServiceName = "metadata";
     public const string QuorumIsSilent = "It hears from no leader of the metadata quorum";
 
+    /// <summary>They stay open when descriptors run out, because a failed append or read would end this node's part in the quorum.</summary>
+    private const int OpenSegments = 8;
+
     private readonly NodeBootstrap _node;
     private readonly ReplicatedMetadataLog _log;
     private readonly SnapshotGenerator _snapshots;
@@ -89,7 +92,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public static MetadataService Open(NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator)
     {
         // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
-        var environment = node.Directories.Environment with { Clock = time };
+        var environment = node.Directories.Environment with { Clock = time, Disk = PhysicalDisk.WithOwnDescriptors(OpenSegments) };
         var (configuration, identity, directories) = (node.Configuration, node.Identity, node.Directories);
         try
         {
@@ -176,7 +179,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         }
         else if (cause is not null)
         {
-            _terminator.Fail($"The metadata log failed: {cause.Message}");
+            _terminator.Fail($"The metadata log failed: {cause.Message}", cause);
         }
     }
 

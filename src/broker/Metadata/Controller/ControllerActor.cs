@@ -59,6 +59,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private MetadataImage _latest;
     private long _applied;
+    private bool _isDiskFull;
 
     public ControllerActor(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
     {
@@ -162,7 +163,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <returns>The offset of the last record, or a failure. After a failure all waiting requests have failed and this controller stops.</returns>
+    /// <returns>The offset of the last record, or a failure. Any failure but a full disk fails all requests, and stops the actor.</returns>
     private (long Offset, Exception? Failure) Write(IReadOnlyList<IMessage> records)
     {
         try
@@ -175,7 +176,18 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             }
 
             _latest = delta.Apply(offset, _epoch);
+            _isDiskFull = false;
             return (offset, null);
+        }
+        catch (MetadataDiskFullException e)
+        {
+            if (!_isDiskFull)
+            {
+                _logger.Warning("Epoch {0}: {1}", _epoch, e.Message);
+            }
+
+            _isDiskFull = true;
+            return (-1, new NotControllerException(e.Message));
         }
         catch (Exception e)
         {

@@ -214,8 +214,7 @@ internal sealed class MetadataHistory
         catch (Exception e) when (e.IsDiskError() && e is not LogIOException)
         {
             var directory = Path.GetDirectoryName(Log.Folder)!;
-            _environment.Errors.DiskFailed(directory, e);
-            throw new LogIOException($"The metadata log in '{directory}' cannot be read: {e.Message}", e);
+            throw _environment.ReportError(directory, $"The metadata log in '{directory}' cannot be read", e);
         }
     }
 }

@@ -60,10 +60,12 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
             return;
         }
 
-        _sequence++;
+        // A failed write keeps the sequence, so that the next one spares the intact slot.
+        var next = _sequence + 1;
         using var file = disk.Open(Path, FileOpenMode.Existing);
-        file.Write(_sequence % 2 * SlotBytes, Encode(checkpoint, _sequence));
+        file.Write(next % 2 * SlotBytes, Encode(checkpoint, next));
         file.Sync();
+        _sequence = next;
     }
 
     private static byte[] Encode(QuorumCheckpoint checkpoint, long sequence)

@@ -18,6 +18,9 @@ public sealed class QuorumLog : IDisposable
 {
     private const int ChunkBytes = 1 << 20;
 
+    /// <summary>For the indexes and the small files that a flush replaces.</summary>
+    private const int SpareBytes = 64 << 10;
+
     private readonly Storage.Log _log;
     private readonly MetadataHistory _history;
     private readonly QuorumStateFile _election;
@@ -41,6 +44,8 @@ public sealed class QuorumLog : IDisposable
     /// <summary>The first offset that is still in the log; what was below it is in a snapshot.</summary>
     public long StartOffset => _log.LogStartOffset;
 
+    internal bool IsUsable => _log.Failure is null;
+
     /// <param name="directory">The log directory that holds the folder, which is made where it is missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
     /// <exception cref="InvalidDataException">Records are lost that no leader can replace, or a later version wrote the newest snapshot.</exception>
@@ -54,8 +59,7 @@ public sealed class QuorumLog : IDisposable
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            environment.Errors.DiskFailed(directory, error);
-            throw new LogIOException($"The metadata log in '{directory}' cannot be read: {error.Message}", error);
+            throw environment.ReportError(directory, $"The metadata log in '{directory}' cannot be read", error);
         }
 
         // Recovery may have cut a segment, so its indexes are rebuilt.
@@ -149,8 +153,7 @@ public sealed class QuorumLog : IDisposable
         // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has run.
         if (_checkpoint is { } checkpoint && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
         {
-            _checkpoint = checkpoint with { Election = state };
-            _checkpointFile.Write(_checkpoint);
+            WriteCheckpoint(checkpoint with { Election = state });
         }
 
         _election.Write(state);
@@ -161,10 +164,24 @@ public sealed class QuorumLog : IDisposable
     {
         if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
         {
-            _checkpoint = checkpoint with { Log = extent };
-            _checkpointFile.Write(_checkpoint);
+            WriteCheckpoint(checkpoint with { Log = extent });
         }
     });
+
+    /// <summary>False also if the disk has failed: the append then reports that.</summary>
+    internal bool LacksSpaceFor(int bytes)
+    {
+        try
+        {
+            var (total, usable) = _environment.Disk.Space(Path.GetDirectoryName(_log.Folder)!);
+            // Some network file systems report no size.
+            return total > 0 && usable < (long)bytes + SpareBytes;
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            return false;
+        }
+    }
 
     /// <summary>Appends whole batches at the end, offsets and epochs as they are stamped.</summary>
     public void Append(ReadOnlySpan<byte> batches)
@@ -298,6 +315,13 @@ public sealed class QuorumLog : IDisposable
         return offset == _log.LogEndOffset || (slice is not null && info.Start.Offset == offset);
     }
 
+    private void WriteCheckpoint(QuorumCheckpoint checkpoint)
+    {
+        _checkpointFile.Write(checkpoint);
+        // Only now, so that a call that is repeated after a shortage writes again.
+        _checkpoint = checkpoint;
+    }
+
     private void Store(Action write)
     {
         try
@@ -306,8 +330,7 @@ public sealed class QuorumLog : IDisposable
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            _environment.Errors.DiskFailed(Path.GetDirectoryName(_log.Folder)!, error);
-            throw new LogIOException($"The disk under the metadata log failed, so that this replica cannot vote: {error.Message}", error);
+            throw _environment.ReportError(Path.GetDirectoryName(_log.Folder)!, "The state of the metadata quorum cannot be stored", error);
         }
     }
 }

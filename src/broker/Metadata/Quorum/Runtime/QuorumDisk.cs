@@ -3,16 +3,21 @@ using Milena.Model;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.</summary>
-/// <remarks>Requests that arrive during a wait are merged. Any failure ends the thread.</remarks>
+/// <remarks>Requests that arrive during a wait are merged. A shortage delays them, as a slow disk does; other failures end the thread.</remarks>
 internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
 {
+    /// <summary>A minute. The node then leaves the cluster until the shortage is over, so that others take its partitions.</summary>
+    private const int MaxRetries = 600;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _wanted = new(0);
     private (long Version, ElectionState State)? _election;
     private (int Generation, long EndOffset)? _flush;
     private (int Generation, long EndOffset)? _flushing;
     private LogExtent? _extent;
-    private bool _stopping;
+    private volatile bool _stopping;
     private Task _running = Task.CompletedTask;
 
     public void Start() => _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", Run, CancellationToken.None);
@@ -79,19 +84,35 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         }
     }
 
+    private void OutlastShortage(Action write)
+    {
+        for (var retries = 0; ; retries++)
+        {
+            try
+            {
+                write();
+                return;
+            }
+            catch (Exception error) when (error.IsShortage() && log.IsUsable && retries < MaxRetries && !_stopping)
+            {
+                Thread.Sleep(RetryDelay);
+            }
+        }
+    }
+
     private void WriteAndFlush((long Version, ElectionState State)? election, LogExtent? extent)
     {
         // Votes first: an election waits for them.
         if (election is { } state)
         {
-            log.WriteElectionState(state.State);
+            OutlastShortage(() => log.WriteElectionState(state.State));
             electionWritten(state.Version);
         }
 
         if (_flushing is { } target)
         {
-            log.Flush();
-            log.WriteExtent(extent!);
+            OutlastShortage(log.Flush);
+            OutlastShortage(() => log.WriteExtent(extent!));
             lock (_lock)
             {
                 _flushing = null;

@@ -164,8 +164,15 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     {
         // Outside of the lock, which heartbeats need: a decision may have a record for each partition.
         var batch = MetadataRecords.ToBatch(records, NowMs);
+        var lacksSpace = _log.LacksSpaceFor(batch.Length);
         lock (_lock)
         {
+            // A failed write ends this replica. That lets another voter lead; a sole voter had better go on serving what it has.
+            if (lacksSpace && _machine.Log.Voters.Count == 1)
+            {
+                throw new MetadataDiskFullException();
+            }
+
             long? offset = null;
             Do(machine =>
             {

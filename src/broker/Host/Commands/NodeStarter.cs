@@ -1,0 +1,47 @@
+using Microsoft.Extensions.Logging;
+using Milena.Host.Configuration;
+using Milena.Model;
+
+namespace Milena.Host.Commands;
+
+/// <summary>Starts the nodes of a process, one after the other, and waits while a shortage prevents that.</summary>
+internal sealed partial class NodeStarter(NodeConfiguration configuration, ILoggerFactory logs)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
+
+    private Task<NodeExit>? _previousExit;
+
+    public async Task<MilenaNode> StartNodeAsync(CancellationToken stopping)
+    {
+        if (_previousExit is not null && (await _previousExit).IsShortage)
+        {
+            await Task.Delay(RetryDelay, stopping);
+        }
+
+        while (true)
+        {
+            try
+            {
+                var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, stopping);
+                _previousExit = node.Ended;
+                return node;
+            }
+            catch (Exception error) when (MayPass(error))
+            {
+                StartPostponed(logs.CreateLogger(NodeLog.Category), RetryDelay.TotalSeconds, error.GetBaseException().Message);
+                await Task.Delay(RetryDelay, stopping);
+            }
+        }
+    }
+
+    /// <summary>If descriptors or memory do not suffice for the first start, the limits of the process are too low, and waiting is no use.</summary>
+    private bool MayPass(Exception error) => Shortages.Classify(error) switch
+    {
+        Shortage.None => false,
+        Shortage.Space or Shortage.FileInUse => true,
+        _ => _previousExit is not null,
+    };
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A shortage keeps this node from starting. It tries again in {Seconds} s: {Reason}")]
+    private static partial void StartPostponed(ILogger log, double seconds, string reason);
+}
