@@ -63,7 +63,9 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             _writable = true;
             _persisted = 0;
             _isPart = rebuild;
-            if (disk.FileLength(Path) > 0) _file.SetLength(rebuild ? 1 : 0);
+            // A file that is needed only for entries, and has none, was truncated. That may not be durable yet, so it must count as written.
+            var wasEmptied = rebuild && mayBeMissing && disk.FileExists(Path);
+            if (wasEmptied || disk.FileLength(Path) > 0) _file.SetLength(rebuild ? 1 : 0);
         }
     }
 
