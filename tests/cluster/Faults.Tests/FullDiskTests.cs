@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>A node of two log directories, one of which lies on a disk that fills up.</summary>
+/// <summary>Nodes with a disk that fills up beyond its reserve, or that fails.</summary>
 [Trait("Set", "Full")]
 public sealed class FullDiskTests
 {
@@ -15,7 +15,7 @@ public sealed class FullDiskTests
     private const int MaxBatches = 1000;
 
     [SkippableFact]
-    public void A_full_disk_costs_the_partitions_on_it_and_nothing_that_was_acknowledged()
+    public void A_full_disk_stops_only_writes_to_it_and_costs_nothing_that_was_acknowledged()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 40);
@@ -46,14 +46,12 @@ public sealed class FullDiskTests
             }
 
             Assert.NotEmpty(full);
-            node.AwaitOutput("the log directory failed and is offline");
+            node.AwaitOutput("No space left");
             for (var partition = 0; partition < Partitions; partition++)
             {
                 var isOnFullDisk = Directory.Exists(Path.Combine(disk.Folder, "data", $"{Topic}-{partition}"));
                 var error = Produce(client, partition);
-                // The partition has no leader once the controller has heard of the failure.
-                ErrorCode[] expected = isOnFullDisk ? [ErrorCode.KafkaStorageError, ErrorCode.NotLeaderOrFollower] : [ErrorCode.None];
-                Assert.Contains(error, expected);
+                Assert.True(error == ErrorCode.None || (isOnFullDisk && error == ErrorCode.KafkaStorageError), $"{error}");
                 acknowledged[partition] += error == ErrorCode.None ? 1 : 0;
             }
         }
@@ -71,7 +69,7 @@ public sealed class FullDiskTests
     }
 
     [SkippableFact]
-    public void A_node_whose_metadata_lies_on_a_full_disk_ends_and_says_why()
+    public void A_sole_node_on_a_full_disk_rejects_changes_until_there_is_space()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 16);
@@ -79,15 +77,16 @@ public sealed class FullDiskTests
         node.Start("--data", Path.Combine(disk.Folder, "data"));
         using var client = new WireClient("127.0.0.1", node.Port);
         client.CreateTopic(Topic, Partitions);
-        disk.Fill(leaveKilobytes: 1 << 10);
-        var results = 0;
-        while (results < MaxBatches && Produce(client, 0) == ErrorCode.None)
-        {
-            results++;
-        }
+        Assert.Equal(ErrorCode.None, Produce(client, 0));
+        disk.Fill(leaveKilobytes: 16);
+        Assert.Equal(ErrorCode.KafkaStorageError, Produce(client, 0));
+        Assert.Throws<InvalidOperationException>(() => client.CreateTopic("later"));
+        Assert.Equal(1, EndOffset(client, 0));
 
-        Assert.Equal(1, node.WaitForExit());
-        Assert.Contains("which holds the metadata log, failed", node.Output);
+        disk.Free();
+        client.CreateTopic("later");
+        Assert.Equal(ErrorCode.None, Produce(client, 0));
+        Assert.Equal(2, EndOffset(client, 0));
     }
 
     [SkippableFact]
@@ -123,8 +122,6 @@ public sealed class FullDiskTests
 
             Assert.True(cluster.Node(leader).IsRunning);
             disks[leader - 1].Free();
-            cluster.Node(leader).Stop();
-            cluster.Start(leader);
             cluster.WaitUntilAllInSync(Topic);
         }
         finally
@@ -136,30 +133,19 @@ public sealed class FullDiskTests
             Directory.Exists(Path.Combine(disks[replica.Leader - 1].Folder, "data", $"{Topic}-{replica.Partition}"));
     }
 
-    [SkippableFact]
-    public void A_node_whose_only_log_directory_is_full_ends_and_says_why_though_its_metadata_lies_elsewhere()
+    [SkippableTheory]
+    [InlineData(true, "which holds the metadata log, failed")]
+    [InlineData(false, "the last log directory that worked, failed")]
+    public void A_node_whose_only_log_directory_disappears_ends_and_says_why(bool holdsMetadata, string reason)
     {
-        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
-        using var disk = new SmallDisk(megabytes: 16);
+        Skip.If(OperatingSystem.IsWindows(), "Windows renames no folder with open files.");
         using var node = new NodeProcess();
-        node.Start("--data", Path.Combine(disk.Folder, "data"), "--set", $"metadata.log.dir={node.Data}");
-        using var client = new WireClient("127.0.0.1", node.Port);
-        client.CreateTopic(Topic, Partitions);
-        disk.Fill(leaveKilobytes: 1 << 10);
-        var results = 0;
-        while (results < MaxBatches && Produce(client, 0) == ErrorCode.None)
-        {
-            results++;
-        }
-
+        var logs = Path.Combine(node.Data, "logs");
+        var metadata = holdsMetadata ? logs : Path.Combine(node.Data, "metadata");
+        node.Start("--data", logs, "--set", $"metadata.log.dir={metadata}", "--set", "replica.high.watermark.checkpoint.interval.ms=100");
+        Directory.Move(logs, logs + "-gone");
         Assert.Equal(1, node.WaitForExit());
-        Assert.Contains("the last log directory that worked, failed", node.Output);
-        disk.Free();
-        node.Start("--data", Path.Combine(disk.Folder, "data"), "--set", $"metadata.log.dir={node.Data}");
-        using var later = new WireClient("127.0.0.1", node.Port);
-        later.AwaitLeaders(Topic, Partitions);
-        Assert.InRange(EndOffset(later, 0), results, results + 1);
-        Assert.Equal(ErrorCode.None, Produce(later, 0));
+        Assert.Contains(reason, node.Output);
     }
 
     /// <returns>The end offset at the new leader; null while no other node takes the record.</returns>

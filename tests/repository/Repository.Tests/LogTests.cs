@@ -69,7 +69,7 @@ public sealed partial class LogTests
     }
 
     [SkippableFact]
-    public void A_full_disk_is_reported_once_without_a_stack_trace_and_with_what_to_do()
+    public void A_full_disk_is_reported_as_a_shortage_without_a_stack_trace()
     {
         var data = Directory.CreateTempSubdirectory("milena-full-");
         try
@@ -80,8 +80,7 @@ public sealed partial class LogTests
             ];
             Skip.If(!CanRun("unshare", [.. ownMounts, "true"]), "Mounts in a namespace are not permitted here.");
             using var node = new NodeProcess(data.FullName) { Launcher = ["unshare", .. ownMounts] };
-            // A checkpoint that falls due just as the disk fills up fails too, and has a line of its own.
-            node.Start("--set", "replica.high.watermark.checkpoint.interval.ms=600000");
+            node.Start();
             using (var client = new WireClient("127.0.0.1", node.Port))
             {
                 client.CreateTopic(Topic);
@@ -91,11 +90,10 @@ public sealed partial class LogTests
                 }
             }
 
-            Assert.Equal(1, node.WaitForExit());
-            var failures = FailureOf(node).ToList();
-            Assert.True(failures.Count == 1, string.Join('\n', failures));
-            Assert.Contains(data.FullName, failures[0], StringComparison.Ordinal);
-            Assert.Matches(@"(?m)^milena: The disk under .* failed: No space left on device.* free space on it", node.Output);
+            node.AwaitOutput("No space left on device");
+            Assert.Contains(FailureOf(node), line => line.Contains("until a shortage ends", StringComparison.Ordinal));
+            Assert.All(FailureOf(node), line => Assert.Contains(" Warning ", line, StringComparison.Ordinal));
+            Assert.True(node.IsRunning);
         }
         finally
         {

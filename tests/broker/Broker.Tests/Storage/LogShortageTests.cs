@@ -9,7 +9,8 @@ public sealed class LogShortageTests
 {
     private const int Steps = 200;
 
-    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 3_000));
+    /// <summary>The last two cut the power after an interrupted truncation of a transaction index.</summary>
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 3_000).Union([2112, 2797]));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -23,6 +24,42 @@ public sealed class LogShortageTests
         }
 
         Assert.True(run.Shortages.Failures > 0);
+    }
+
+    [Theory]
+    [InlineData("Space")]
+    [InlineData("Descriptors")]
+    [InlineData("Memory")]
+    [InlineData("Files")]
+    public void A_compaction_that_meets_a_shortage_at_any_step_loses_no_key(string resource)
+    {
+        for (var step = 0; ; step++)
+        {
+            var log = CreateDirtyLog();
+            var shortages = new DiskShortages(log.Fixture.Disk);
+            shortages.Begin(Enum.Parse<ScarceResource>(resource), afterUses: step, failures: 1 + (step % 3));
+            var error = Record.Exception(() => log.Clean());
+            shortages.End();
+            Assert.True(error is null or IOException or OutOfMemoryException, $"{error}");
+            if (log.Log.IsInterrupted) log.Fixture.Replace(log.Log.Reopen());
+            log.AssertHoldsWhatWasWritten();
+            log.Clean();
+            log.AssertHoldsWhatWasWritten();
+            Assert.Empty(log.Fixture.Failures);
+            if (shortages.Failures == 0) return;
+        }
+    }
+
+    private static CompactedLog CreateDirtyLog()
+    {
+        var log = new CompactedLog(new LogSettings { SegmentBytes = 600 });
+        for (var round = 0; round < 8; round++)
+        {
+            log.Put($"key {round % 3}", log.NextValue());
+            log.Transact(producerId: 1, commit: round % 2 == 0, ($"key {round % 5}", log.NextValue()));
+        }
+
+        return log;
     }
 
     private sealed class Run : IDiskErrorSink

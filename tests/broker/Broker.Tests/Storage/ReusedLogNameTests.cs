@@ -9,6 +9,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
 {
     private static readonly TopicPartition Orders = new("orders", 0);
 
+    // On Windows, no folder is renamed during a flush, so the flush cannot outlast its log.
     private readonly FaultyDisk _disk = new(DiskRules.Of("linux"));
 
     [Fact]

@@ -12,13 +12,13 @@ internal static class DiskFaults
     private const int LeftKilobytes = 128;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan OfflineTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FullTime = TimeSpan.FromSeconds(10);
 
     public static IReadOnlyList<FaultKind> All { get; } =
     [
         new(
             "disk-full",
-            "one of a node's two log directories fills up; when it has been offline for 10 s there is room again, and the node is restarted",
+            "one of a node's two log directories is full for 10 s",
             Bar.OfEachPartition(5),
             Needs.Disks,
             FillDisk),
@@ -37,15 +37,14 @@ internal static class DiskFaults
         var id = scene.AnyOf([.. scene.Cluster.Ids.Where(item => HasReplicaOnSmallDisk(scene, item))]);
         var (disk, node) = (scene.Cluster.Disks![id - 1], scene.Cluster.Node(id));
         scene.Print($"node {id}");
+        var earlierOutput = node.Output.Length;
         disk.Fill(LeftKilobytes);
         Wait.Until(
-            () => node.Output.Contains("the log directory failed and is offline", StringComparison.Ordinal),
+            () => node.Output.IndexOf("No space left", earlierOutput, StringComparison.Ordinal) >= 0,
             Timeout,
             () => $"node {id} notices that its disk is full");
-        Scene.Hold(OfflineTime);
+        Scene.Hold(FullTime);
         disk.Free();
-        node.Stop();
-        scene.Cluster.Start(id);
     }
 
     /// <summary>Whether one is there that has not been moved away, which gives its folder a longer name.</summary>

@@ -25,10 +25,9 @@ public sealed class RegistryFullDiskTests
         var address = $"127.0.0.1:{FreePorts.One()}";
         string[] settings =
             ["--data", $"{cluster.FolderOf(1)},{Path.Combine(disk.Folder, "data")}", "--listen", address, "--set", "milena.disk.reserve.bytes=0"];
-        await cluster.StartAsync(1, more: settings);
+        using var logs = new CapturedLogs();
+        await cluster.StartAsync(id: 1, logs: logs, more: settings);
 
-        // The producer would wait for a leader until the write times out.
-        cluster[1].Replicas.LogDirectories.Failed += (_, _) => _ = Task.Run(() => _time.Advance(Wait.Timeout));
         var registered = new List<RegisteredSchema>();
         string topic;
         await using (var client = MilenaClient.Connect(address))
@@ -36,12 +35,13 @@ public sealed class RegistryFullDiskTests
             await using var registry = await OpenOnDiskAsync(client, disk);
             topic = registry.Topic;
             disk.Fill(leaveKilobytes: 1 << 10);
+            var diskFull = logs.WhenLoggedAsync("until a shortage ends");
             RegistryException? error = null;
             while (error is null && registered.Count < MaxTries)
             {
                 try
                 {
-                    registered.Add(await registry.Schemas.RegisterAsync($"subject-{registered.Count}", Large(registered.Count)));
+                    registered.Add(await RegisterOrTimeOutAsync(registry.Schemas, registered.Count, diskFull));
                 }
                 catch (RegistryException e)
                 {
@@ -54,10 +54,7 @@ public sealed class RegistryFullDiskTests
             Assert.Equal(registered[^1].Schema, (await registry.Schemas.GetAsync(registered[^1].Id)).Schema);
 
             // The registry ends when its producer has sent the last record.
-            await cluster[1].KillAsync();
-            await cluster.StopAsync(1);
             disk.Free();
-            await cluster.StartAsync(1, more: settings);
         }
         await using var later = MilenaClient.Connect(address);
         await using var again = new LocalRegistry(RegistryInTest.WithoutTimeouts with { Topic = topic });
@@ -69,6 +66,22 @@ public sealed class RegistryFullDiskTests
 
         // The schema that was refused may have been written all the same.
         Assert.InRange((await again.RegisterAsync("after", Large(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
+    }
+
+    /// <summary>On a full disk, the producer would retry until the write times out.</summary>
+    private async Task<RegisteredSchema> RegisterOrTimeOutAsync(LocalRegistry registry, int number, Task diskFull)
+    {
+        var registering = RegisterAsync();
+        await Task.WhenAny(registering, diskFull);
+        while (!registering.IsCompleted)
+        {
+            _time.Advance(Wait.Timeout);
+            await Task.Yield();
+        }
+
+        return await registering;
+
+        async Task<RegisteredSchema> RegisterAsync() => await registry.RegisterAsync($"subject-{number}", Large(number));
     }
 
     /// <summary>The node chooses the directory of each topic.</summary>
