@@ -13,8 +13,11 @@ internal sealed partial class PluginVersions
 {
     private const string Latest = "latest";
 
-    /// <summary>Built-in plug-ins had this version up to release 0.3.0, and stored configurations may name it.</summary>
+    /// <summary>Built-in plug-ins had this version up to release 0.3.0.</summary>
     private const string FirstBuiltInVersion = "0.1.0";
+
+    /// <summary>The versions of built-in plug-ins in earlier releases. Stored configurations may name them.</summary>
+    private static readonly string[] ReleasedBuiltInVersions = [FirstBuiltInVersion, "0.4.0"];
 
     private readonly List<VersionRange> _ranges = [];
 
@@ -44,7 +47,7 @@ internal sealed partial class PluginVersions
         return versions._ranges.Count > 0 ? versions : throw Wrong(given);
     }
 
-    public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && Allow(FirstBuiltInVersion));
+    public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));
 
     /// <summary>The highest rank wins. A new version of the program must not displace an installed plug-in that has won before.</summary>
     public static NuGetVersion RankOf(Plugin plugin) => Of(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);

@@ -5,10 +5,11 @@ using System.Reflection.PortableExecutable;
 using Milena.Connect.Api;
 using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Hub;
 
-/// <summary>Plug-ins and configurations from the releases up to 0.3.0, which all call themselves 0.1.0.</summary>
+/// <summary>Plug-ins and configurations from earlier releases. Those up to 0.3.0 all call themselves 0.1.0.</summary>
 [Trait("Set", "Full")]
 public sealed class EarlierReleaseTests : IDisposable
 {
@@ -26,9 +27,11 @@ public sealed class EarlierReleaseTests : IDisposable
     [InlineData("[0.1.0.62000000]")]
     [InlineData("[0.1.0,0.2.0)")]
     [InlineData("(,0.1.0]")]
-    public async Task A_package_that_was_built_against_one_is_installed_and_works(string range)
+    [InlineData("0.4.0.62500000", 4)]
+    [InlineData("[0.4.0]", 4)]
+    public async Task A_package_that_was_built_against_one_is_installed_and_works(string range, ushort minorOfApi = 1)
     {
-        await InstallAsync(range, minorOfApi: 1);
+        await InstallAsync(range, minorOfApi);
 
         var catalog = new PluginCatalog([], [Plugins]);
         using var transform = catalog.Create<Transform>(PluginKind.Transformation, "Say");
@@ -50,9 +53,18 @@ public sealed class EarlierReleaseTests : IDisposable
     [InlineData("0.1.0", true)]
     [InlineData("[0.1,0.2)", true)]
     [InlineData("[0.4,)", true)]
+    [InlineData("[0.4,0.5)", true)]
     [InlineData("99.0.0", false)]
     public void A_configuration_may_name_the_version_that_a_built_in_plugin_had(string version, bool isFound) =>
         Assert.Equal(isFound, new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version) is not null);
+
+    [Fact]
+    public void A_configuration_may_name_the_version_of_the_newest_release()
+    {
+        var newestRow = File.ReadLines(Checkout.PathOf("docs/reference/releases.md")).Last(line => line.StartsWith('|'));
+        var version = newestRow.Split('|')[1].Trim();
+        Assert.NotNull(new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version));
+    }
 
     [Fact]
     public void An_installed_plugin_that_was_newer_than_the_built_in_one_still_wins()
