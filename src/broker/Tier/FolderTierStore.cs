@@ -34,8 +34,8 @@ public sealed class FolderTierStore(string root) : ITierStore
             throw;
         }
 
-        // Sync the parent folders too, because a new folder's name is stored in its parent.
-        for (var at = folder; at.Length >= _root.Length; at = Path.GetDirectoryName(at)!)
+        // Sync the parent folders too, because a new folder's name is stored in its parent. The root of a drive or share has none.
+        for (var at = folder; at is not null && at.Length >= _root.Length; at = Path.GetDirectoryName(at))
         {
             PhysicalDisk.Instance.SyncFolder(at);
         }

@@ -77,7 +77,7 @@ public sealed class PluginInstaller(string root)
         IReadOnlyList<ChosenPackage> packages, Func<string, string?> findProblem, CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
-        var target = Path.Combine(root, $"{identity.Id}.{identity.Version.ToNormalizedString()}");
+        var target = Path.Combine(root, FileNames.AvoidDevice($"{identity.Id}.{identity.Version.ToNormalizedString()}"));
         if (Directory.Exists(target))
         {
             throw new HubException(
@@ -182,7 +182,7 @@ public sealed class PluginInstaller(string root)
             .Append(
                 withDescription
                     ? new(
-                        package.Identity.Id + Description,
+                        FileNames.AvoidDevice(package.Identity.Id + Description),
                         files.First(item => !item.Contains('/') && item.EndsWith(Description, StringComparison.OrdinalIgnoreCase)))
                     : default))
         {

@@ -22,13 +22,14 @@ internal static class FileNames
     /// A name that is valid on every system, and that no system confuses with the result for another name. Plain names in lower case stay as
     /// they are; others become their beginning, a plus sign and a hash.
     /// </summary>
-    public static string ToPortable(string name)
-    {
-        if (IsPlain(name))
-        {
-            return name;
-        }
+    public static string ToPortable(string name) => IsPlain(name) ? name : ToHashed(name);
 
+    /// <summary>On Windows, puts an underscore before the name of a device. For files that stay on this machine.</summary>
+    public static string AvoidDevice(string name) => OperatingSystem.IsWindows() && IsWindowsDevice(name) ? $"_{name}" : name;
+
+    /// <summary>As <see cref="ToPortable"/>, but a plain name gets a hash too.</summary>
+    public static string ToHashed(string name)
+    {
         var readable = name.Take(MaxReadableLength).Select(character => char.IsAsciiLetterOrDigit(character) || character == '-' ? character : '_');
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, HashBytes);
         return $"{string.Concat(readable)}+{Convert.ToHexStringLower(hash)}";

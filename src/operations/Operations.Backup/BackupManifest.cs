@@ -27,7 +27,10 @@ public sealed record BackupManifest(
 {
     public const string FileName = "manifest.json";
 
-    private const int CurrentFormat = 1;
+    private const int FirstFormat = 1;
+
+    /// <summary>Written only if a file needs it. Releases up to 0.4.0 reject it, where they would otherwise lose track of those files.</summary>
+    private const int FormatWithHashedFolders = 2;
 
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
@@ -55,9 +58,9 @@ public sealed record BackupManifest(
         {
             using var file = JsonDocument.Parse(bytes);
             var format = file.RootElement.GetProperty("format").GetInt32();
-            if (format != CurrentFormat)
+            if (format is not (FirstFormat or FormatWithHashedFolders))
             {
-                throw new BackupException($"{path} has the format {format}, and this program reads {CurrentFormat}: use a newer one.");
+                throw new BackupException($"{path} has the format {format}, and this program reads up to {FormatWithHashedFolders}: use a newer one.");
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
@@ -79,8 +82,10 @@ public sealed record BackupManifest(
     internal Task WriteAsync(IBackupStore store, CancellationToken cancellation)
     {
         var text = JsonSerializer.Serialize(this, Json);
+        var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
+        var format = files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
         return store.ReplaceManifestAsync(
-            Encoding.UTF8.GetBytes($$"""{"format":{{CurrentFormat}},"sha256":"{{HashOf(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
+            Encoding.UTF8.GetBytes($$"""{"format":{{format}},"sha256":"{{HashOf(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
     }
 
     private static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
@@ -93,11 +98,7 @@ public sealed record BackupTopic(
     string Name, Guid Id, DateTimeOffset Time, int Replicas, IReadOnlyDictionary<string, string> Settings, IReadOnlyList<BackupPartition> Partitions)
 {
     internal IEnumerable<string> Files =>
-        Partitions.SelectMany((partition, number) => partition.Files.Select(file => NameOf(Name, number, file.First, file.Copy)));
-
-    /// <summary>The path of a partition's file in the backup. Brokers name their segments in the same way.</summary>
-    internal static string NameOf(string topic, int partition, long first, int copy) =>
-        copy == 0 ? $"{topic}-{partition}/{first:D20}.log" : $"{topic}-{partition}/{first:D20}.{copy}.log";
+        Partitions.SelectMany((partition, number) => partition.Files.Select(file => BackupPaths.PathOf(Name, number, file)));
 }
 
 /// <param name="End">The offset that the next run begins at. All committed records before it are in the files.</param>
@@ -127,7 +128,12 @@ public sealed record BackupPartition(
 /// Distinguishes files with the same first offset. In a folder, how often the topic was copied again from its start; in a
 /// bucket, the number of the run.
 /// </param>
-public sealed record BackupFile(long First, long Records, long Bytes, string Sha256, int Copy = 0);
+public sealed record BackupFile(long First, long Records, long Bytes, string Sha256, int Copy = 0)
+{
+    /// <summary>Whether the name of its folder has a hash, because the topic's name alone would not work on every system.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasHashedFolder { get; init; }
+}
 
 /// <param name="Offset">The offset of the next record to read.</param>
 /// <param name="Note">The metadata that the group committed with the offset.</param>

@@ -76,7 +76,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
                 foreach (var (stretch, files) in copied)
                 {
-                    BackupFile[] all = [.. stretch.Files, .. files.Select(file => file with { Copy = stretch.Copy })];
+                    var added = files.Select(file => file with { Copy = stretch.Copy, HasHashedFolder = stretch.HasHashedFolder });
+                    BackupFile[] all = [.. stretch.Files, .. added];
                     partitions.Add(new BackupPartition(stretch.End, all, stretch.Groups, stretch.ShareGroups) { Start = stretch.Start });
                     (done, records) = (done + stretch.End - stretch.From, records + files.Sum(file => file.Records));
                 }
@@ -194,6 +195,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var ends = await FindEndsAsync(
             partitions.ToLookup(partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)])), missing, cancellation)
                 .ConfigureAwait(false);
+        var spellings = names.Union(known.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
         var stretches = new List<Stretch>();
         var missed = new List<TopicPartition>();
         foreach (var partition in partitions)
@@ -256,6 +258,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     store.NumberOf(copies), isFromStart, offsets, shares)
                 {
                     Start = Math.Min(start, end),
+                    HasHashedFolder = BackupPaths.NeedsHashedFolder(topic.Name, partition.Partition, spellings[topic.Name].Count()),
                 });
         }
 
@@ -445,7 +448,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             foreach (var stretch in stretches)
             {
                 writers[stretch.Partition] = new PartitionFileWriter(
-                    first => store.Create(BackupTopic.NameOf(topic, stretch.Partition, first, stretch.Copy)), stretch.From);
+                    first => store.Create(BackupPaths.PathOf(topic, stretch.Partition, first, stretch.Copy, stretch.HasHashedFolder)), stretch.From);
             }
 
             await using var windows = new WindowReader(client, topic, stretches.Length, readCommitted: true, reportsDeleted: true);
@@ -541,6 +544,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     {
         /// <summary>The partition's log start offset. It rises if records are deleted before they are read.</summary>
         public long Start { get; set; }
+
+        /// <summary>As <see cref="BackupFile.HasHashedFolder"/>, for the files of this run.</summary>
+        public bool HasHashedFolder { get; init; }
     }
 }
 

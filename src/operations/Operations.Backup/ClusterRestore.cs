@@ -203,8 +203,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private static string NameOf(BackupTopic topic, int partition, BackupFile file) =>
-        BackupTopic.NameOf(topic.Name, partition, file.First, file.Copy);
+    private static string NameOf(BackupTopic topic, int partition, BackupFile file) => BackupPaths.PathOf(topic.Name, partition, file);
 
     /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
     /// <param name="keyTopics">Plans each topic, existing or not.</param>

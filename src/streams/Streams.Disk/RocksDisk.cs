@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Model;
 using RocksDbSharp;
 
 namespace Milena.Streams.Disk;
@@ -7,6 +8,9 @@ namespace Milena.Streams.Disk;
 /// <summary>Keeps state that does not fit into memory in RocksDB. If a folder is given, the state also survives restarts.</summary>
 public sealed partial class RocksDisk : IStateDisk
 {
+    /// <summary>How much of a store's name its folder shows. On Windows, native code may be limited to paths of 260 characters.</summary>
+    private const int MaxNameLength = 32;
+
     private readonly string _folder;
 
     /// <summary>Deletes the databases that killed processes have left in the folder.</summary>
@@ -38,7 +42,11 @@ public sealed partial class RocksDisk : IStateDisk
     /// <inheritdoc/>
     public IDiskMap Reopen(string name, string path) => new Map(PathOf(name), path);
 
-    private string PathOf(string name) => Path.Combine(_folder, $"{name}-{Environment.ProcessId}-{Guid.NewGuid():N}");
+    private string PathOf(string name)
+    {
+        var label = FileNames.ToPortable(name[..Math.Min(name.Length, MaxNameLength)]);
+        return Path.Combine(_folder, $"{label}-{Environment.ProcessId}-{Guid.NewGuid():N}");
+    }
 
     /// <summary>
     /// Deletes a database unless a process has it open. An open database is locked, and the operating system releases the lock when the process ends.

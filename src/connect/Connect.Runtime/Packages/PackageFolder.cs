@@ -14,7 +14,7 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
 
     private readonly string _copy = Path.Combine(options.Folder, "list.json");
 
-    public string PathOf(SharedPackage package) => Path.Combine(options.Folder, package.FolderName);
+    public string PathOf(SharedPackage package) => Path.Combine(options.Folder, FileNames.AvoidDevice(package.FolderName));
 
     /// <summary>Reads the copy of the list, and deletes what a killed node has left unfinished. Call it before all else.</summary>
     public IReadOnlyList<SharedPackage> Open()

@@ -28,7 +28,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     {
         try
         {
-            var stores = _folder?.Stores ?? [];
+            var stores = _folder?.FindSaved(setup.Subtopologies.SelectMany(subtopology => subtopology.Stores)) ?? [];
             return [.. stores.SelectMany(kept => setup.Subtopologies.Where(subtopology => subtopology.Stores.Contains(kept.Store))
                 .Select(subtopology => new TaskId(subtopology.Id, kept.Partition))).Distinct()];
         }

@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using Milena.Model;
 
 namespace Milena.Streams;
 
@@ -19,16 +20,28 @@ internal sealed class StateFolder(string directory, string applicationId)
     private const string EntriesFile = "entries";
     private const string ChecksumFile = "checksum";
 
-    private readonly string _path = Path.Combine(directory, $"{applicationId}.state");
+    private readonly string _path = Path.Combine(directory, $"{FileNames.ToPortable(applicationId)}.state");
 
-    /// <summary>The stores that lie there, with their partitions.</summary>
-    public IEnumerable<(string Store, int Partition)> Stores => Directory.Exists(_path)
-        ? from name in Directory.GetDirectories(_path).Select(Path.GetFileName)
-          let at = name.LastIndexOf('-')
-          let partition = at > 0 && int.TryParse(name.AsSpan(at + 1), out var number) ? number : -1
-          where partition >= 0
-          select (name[..at], partition)
-        : [];
+    /// <summary>Those of the given stores that are saved, with their partitions.</summary>
+    public IEnumerable<(string Store, int Partition)> FindSaved(IEnumerable<string> stores)
+    {
+        var storesByFolderName = new Dictionary<string, string>();
+        foreach (var store in stores)
+        {
+            storesByFolderName[store] = store;
+            storesByFolderName[FileNames.ToPortable(store)] = store;
+        }
+
+        foreach (var folder in FindRoots().SelectMany(Directory.GetDirectories))
+        {
+            var name = Path.GetFileName(folder);
+            var dash = name.LastIndexOf('-');
+            if (dash > 0 && int.TryParse(name[(dash + 1)..], out var partition) && storesByFolderName.TryGetValue(name[..dash], out var store))
+            {
+                yield return (store, partition);
+            }
+        }
+    }
 
     /// <exception cref="IOException">The disk fails, or has little space. Nothing is left then.</exception>
     public void Save(IPersistentStore store, int partition, StoreCheckpoint position)
@@ -69,13 +82,15 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
     public async Task<StoreCheckpoint?> TakeAsync(IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> fits)
     {
-        if (!Directory.Exists(PathOf(store, partition)))
+        var saved = FindFolder(store, partition);
+        if (saved is null)
         {
             return null;
         }
 
+        Directory.CreateDirectory(_path);
         var folder = Temporary();
-        Directory.Move(PathOf(store, partition), folder);
+        Directory.Move(saved, folder);
         try
         {
             await using var file = Open(folder, FileMode.Open);
@@ -112,7 +127,7 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <summary>Deletes the stores that were saved before a time, and what killed processes have left.</summary>
     public void DeleteOlder(DateTimeOffset time)
     {
-        foreach (var folder in Directory.Exists(_path) ? Directory.GetDirectories(_path) : [])
+        foreach (var folder in FindRoots().SelectMany(Directory.GetDirectories))
         {
             if (Directory.GetLastWriteTimeUtc(folder) < time)
             {
@@ -121,7 +136,12 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    public void DeleteAll() => Delete(_path);
+    public void DeleteAll() => FindRoots().ForEach(Delete);
+
+    /// <summary>Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.</summary>
+    private static string? FindExactly(string parent, string name) => Directory.Exists(Path.Combine(parent, name))
+        ? Directory.EnumerateDirectories(parent).FirstOrDefault(folder => Path.GetFileName(folder) == name)
+        : null;
 
     private static FileStream Open(string folder, FileMode mode) =>
         new(Path.Combine(folder, EntriesFile), mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16);
@@ -142,7 +162,27 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    private string PathOf(IPersistentStore store, int partition) => Path.Combine(_path, $"{store.Name}-{partition}");
+    /// <summary>Releases up to 0.4.0 put the names of applications and stores into paths as they are.</summary>
+    private string? FindEarlierRoot() => FindExactly(directory, $"{applicationId}.state");
+
+    private List<string> FindRoots()
+    {
+        string[] roots = [_path, FindEarlierRoot() ?? _path];
+        return [.. roots.DistinctBy(root => Path.GetFileName(root)).Where(Directory.Exists)];
+    }
+
+    private string? FindFolder(IPersistentStore store, int partition)
+    {
+        var path = PathOf(store, partition);
+        if (Directory.Exists(path))
+        {
+            return path;
+        }
+
+        return FindEarlierRoot() is { } root ? FindExactly(root, $"{store.Name}-{partition}") : null;
+    }
+
+    private string PathOf(IPersistentStore store, int partition) => Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");
 
     private string Temporary() => Path.Combine(_path, $"{Guid.NewGuid():N}.tmp");
 }
