@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
+using Milena.Model;
 using Milena.Threading;
 
 namespace Milena.Network;
@@ -21,7 +22,7 @@ internal sealed class ClientSocket : IClientSocket
     private long _blockedSince = NotBlocked;
     private bool _corked;
 
-    /// <param name="loop">Null to wait with .NET's own socket threads.</param>
+    /// <param name="loop">Null for the portable path, which uses only .NET's own socket calls.</param>
     /// <exception cref="SocketException">The client has already disconnected.</exception>
     public ClientSocket(Socket socket, EventLoop? loop, TimeProvider time)
     {
@@ -30,10 +31,13 @@ internal sealed class ClientSocket : IClientSocket
         (RemoteAddress, RemotePort) = (TextOf(remote.Address), remote.Port);
         _socket = socket;
         // Responses are already batched before they are sent, so Nagle's algorithm would only add delay.
-        _socket.NoDelay = true;
-        // Our direct sendfile call must not block when the client is slow.
-        _socket.Blocking = false;
-        _onLoop = loop is null ? null : new LoopSocket(socket, loop);
+        _socket.TryDisableDelay();
+        if (loop is not null)
+        {
+            // Neither the loop nor sendfile may block when the client is slow.
+            _socket.Blocking = false;
+            _onLoop = new LoopSocket(socket, loop);
+        }
     }
 
     /// <summary>The canonical text of an address: IPv4 looks the same over an IPv4 or a dual-mode socket.</summary>
@@ -71,7 +75,7 @@ internal sealed class ClientSocket : IClientSocket
         }
     }
 
-    public bool CanSendFiles => LinuxSocket.IsAvailable;
+    public bool CanSendFiles => _onLoop is not null;
 
     public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length) =>
         (LinuxSocket.SendFile(_socket.SafeHandle, file, position, length, out var sent), sent);
@@ -111,9 +115,9 @@ internal sealed class ClientSocket : IClientSocket
     // TCP_CORK holds back partial packets. Waking the client for a response's first bytes and again for its last costs more than the bytes do.
     private void Cork(bool corked)
     {
-        if (corked != _corked && LinuxSocket.IsAvailable)
+        if (corked != _corked && CanSendFiles)
         {
-            _socket.SetRawSocketOption(LinuxSocket.TcpLevel, LinuxSocket.CorkOption, BitConverter.GetBytes(corked ? 1 : 0));
+            _socket.TrySetLinuxTcpOption(LinuxSocket.CorkOption, corked ? 1 : 0);
             _corked = corked;
         }
     }

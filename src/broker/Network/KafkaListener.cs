@@ -200,7 +200,7 @@ public sealed class KafkaListener : IAsyncDisposable
     {
         try
         {
-            var loop = EventLoop.IsSupported ? EventLoop.Next() : null;
+            var loop = EventLoop.IsSupported && !_settings.UsesPortableSockets ? EventLoop.Next() : null;
             var socket = new ClientSocket(accepted, loop, _time);
             return (_settings.Tls is null ? socket : new TlsSocket(socket), loop);
         }

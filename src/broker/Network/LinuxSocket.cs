@@ -23,16 +23,13 @@ internal enum SendFileResult
 }
 
 /// <summary>Socket calls that .NET lacks, or offers only with a task and a file stream per call. None of them blocks on the client.</summary>
+/// <remarks>Only for 64-bit Linux, where the C library's file offsets are 64 bits wide.</remarks>
 internal static partial class LinuxSocket
 {
     private const int Interrupted = 4;
     private const int WouldBlock = 11;
 
-    public const int TcpLevel = 6;
     public const int CorkOption = 3;
-
-    /// <summary>Only on 64-bit Linux, where the C library's file offsets are 64 bits wide.</summary>
-    public static bool IsAvailable { get; } = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
     /// <summary>Sends as much of a file range as the socket accepts now.</summary>
     /// <param name="sent">Bytes taken.</param>

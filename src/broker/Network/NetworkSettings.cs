@@ -20,6 +20,9 @@ public sealed record NetworkSettings
     /// <summary>Only brokers use this listener, so the limits meant for clients do not apply.</summary>
     public bool IsForBrokers { get; init; }
 
+    /// <summary>Whether Linux serves connections as the other systems do: without event loops, sendfile and TCP_CORK.</summary>
+    public bool UsesPortableSockets { get; init; }
+
     /// <summary>TLS on the listener's connections; null for plain ones.</summary>
     public ServerTls? Tls { get; init; }
 

@@ -50,7 +50,7 @@ public sealed class WireConnection : IBrokerConnection
     public static async Task<WireConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation, ClientSecurity? security = null)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = SocketOptions.CreateWithoutDelay();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(timeout);
         try

@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Http;
+using Milena.Model;
 using Milena.Sql.Postgres;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Running;
@@ -47,9 +48,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         using var closing = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         try
         {
-            socket.NoDelay = true;
+            socket.TryDisableDelay();
             // A client that vanishes would otherwise keep its cursors and push queries for ever.
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.TryEnableKeepAlive();
             _stream = new NetworkStream(socket);
             await ServeAsync(closing);
         }

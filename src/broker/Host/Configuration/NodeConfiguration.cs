@@ -38,6 +38,7 @@ public sealed record NodeConfiguration
         Akka = given.Akka;
         given.Warnings.AddRange(AkkaKeys.Check(Akka));
         Limits = BrokerLimits.Read(own);
+        UsesPortableSockets = own.Flag(NodeKeys.PortableSockets, false);
         ServiceMemoryBytes = own.ContainsKey(NodeKeys.ServiceMemory) ? own.Number(NodeKeys.ServiceMemory, 0, 1 << 20, long.MaxValue) : null;
         Repair = DurabilitySettings.ReadRepair(own);
         NewCluster = NewClusterSettings.Read(own);
@@ -102,6 +103,9 @@ public sealed record NodeConfiguration
     public Config Akka { get; }
 
     public BrokerLimits Limits { get; }
+
+    /// <inheritdoc cref="Network.NetworkSettings.UsesPortableSockets"/>
+    internal bool UsesPortableSockets { get; }
 
     /// <summary>The memory budget of the services in this process; null for the default.</summary>
     public long? ServiceMemoryBytes { get; }

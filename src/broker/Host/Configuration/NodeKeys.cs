@@ -36,6 +36,7 @@ public static class NodeKeys
     public const string MaxInFlightBytes = "milena.network.max-in-flight-bytes";
     public const string MaxInFlightBytesPerConnection = "milena.network.max-in-flight-bytes-per-connection";
     public const string MaxInFlightRequests = "milena.network.max-in-flight-requests";
+    public const string PortableSockets = "milena.network.portable-sockets";
     public const string GatherMs = "milena.replication.gather-ms";
     public const string CachedBytes = "milena.replication.cached-bytes";
     public const string ServiceMemory = Model.ServiceMemory.Setting;
@@ -66,7 +67,7 @@ public static class NodeKeys
     public static IReadOnlyList<string> All { get; } =
     [
         AddScram, ReleaseVersion, Features, ClusterId, ServiceMemory,
-        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
+        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig, PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, AuditTopic, AuditEvents,
         .. DurabilitySettings.Keys,

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Milena.Model;
 using Milena.Wire;
 
 namespace Milena.Host.Ldap;
@@ -20,7 +21,8 @@ internal static class LdapRelay
         try
         {
             limit.CancelAfter(settings.ConnectTimeout);
-            using var socket = new TcpClient { NoDelay = true };
+            using var socket = new TcpClient();
+            socket.Client.TryDisableDelay();
             await socket.ConnectAsync(server.Host, server.Port, limit.Token);
             await using var far = server.Tls is { } tls
                 ? await ClientTls.OpenAsync(socket.GetStream(), server.Host, tls, limit.Token)
@@ -61,7 +63,7 @@ internal static class LdapRelay
         async Task CopyAsync()
         {
             using var near = await listener.AcceptTcpClientAsync(ending.Token);
-            near.NoDelay = true;
+            near.Client.TryDisableDelay();
             var stream = near.GetStream();
             Task[] copies = [stream.CopyToAsync(far, ending.Token), far.CopyToAsync(stream, ending.Token)];
             await Task.WhenAny(copies);

@@ -214,6 +214,7 @@ internal sealed class ClientListeners : IAsyncDisposable
             MaxInFlightRequests = configuration.Limits.MaxInFlightRequests,
             MaxInFlightBytes = configuration.Limits.MaxInFlightBytes,
             MaxInFlightBytesPerConnection = configuration.Limits.MaxInFlightBytesPerConnection,
+            UsesPortableSockets = configuration.UsesPortableSockets,
             // The value is not used for a timer, so long times such as a month work too.
             MaxIdle = TimeSpan.FromMilliseconds(
                 Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Milena.Model;
 using Milena.Settings;
 
 namespace Milena.Replication;
@@ -40,14 +41,11 @@ internal static class BrokerSockets
         var probeAfterSeconds = (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
         var silentMs = (probeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
         // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, probeAfterSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
-        if (OperatingSystem.IsLinux())
-        {
-            socket.SetRawSocketOption((int)ProtocolType.Tcp, UserTimeoutOption, BitConverter.GetBytes(silentMs));
-        }
+        socket.TryEnableKeepAlive();
+        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, probeAfterSeconds);
+        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
+        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+        socket.TrySetLinuxTcpOption(UserTimeoutOption, silentMs);
     }
 
     /// <summary>Whether either side has closed a connection. It reads no data, so it may run beside a read. Always false outside Linux.</summary>

@@ -36,7 +36,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
 
         private readonly string _clientId;
         private readonly ClientSecurity? _security;
-        private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        private readonly Socket _socket = SocketOptions.CreateWithoutDelay();
 
         // Callers take a timeout for a broker that runs. A machine that never accepts the connection may be off.
         private bool _hasConnected;

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
-public sealed class ConnectionLimitTests
+public class ConnectionLimitTests : SocketTest
 {
     private const short MetadataVersion = 12;
 
@@ -15,7 +15,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task Requests_beyond_the_number_in_flight_stay_in_the_socket()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightRequests = 2 });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightRequests = 2 });
         using var client = server.Connect();
         for (var id = 1; id <= 20; id++)
         {
@@ -35,7 +35,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task Bytes_in_flight_of_one_connection_are_bounded_and_given_back()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytesPerConnection = FrameBytes * 2 });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytesPerConnection = FrameBytes * 2 });
         using var client = server.Connect();
         for (var id = 1; id <= 3; id++)
         {
@@ -58,7 +58,7 @@ public sealed class ConnectionLimitTests
     [Trait("Set", "Full")]
     public async Task A_thousand_clients_may_come_before_the_first_one_is_accepted()
     {
-        await using var server = await Server.StartAsync(open: false);
+        await using var server = await StartServerAsync(open: false);
         var clients = await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => server.ConnectAsync()));
         server.Open();
         foreach (var client in clients)
@@ -72,7 +72,7 @@ public sealed class ConnectionLimitTests
     public async Task Connections_are_bounded_in_all_and_per_address_and_a_closed_one_makes_space()
     {
         // Of 404 file descriptors, half are the logs', and 200 are kept.
-        await using var server = await Server.StartAsync(limits: ConnectionLimits.None.Within(descriptors: 404));
+        await using var server = await StartServerAsync(limits: ConnectionLimits.None.Within(descriptors: 404));
         var first = server.Connect();
         using var second = server.Connect();
         await IsServedAsync(first);
@@ -100,7 +100,7 @@ public sealed class ConnectionLimitTests
     public async Task Many_refused_connections_are_reported_when_they_begin_and_then_once_a_minute()
     {
         using var logs = new CapturedLogs();
-        await using var server = await Server.StartAsync(limits: ConnectionLimits.None with { MaxConnections = 0 }, logs: logs);
+        await using var server = await StartServerAsync(limits: ConnectionLimits.None with { MaxConnections = 0 }, logs: logs);
         await AreRejectedAsync(20);
         Assert.StartsWith("Listener TEST refused a connection from 127.0.0.1: there are 0 connections already", Assert.Single(logs.Messages));
         server.Time.Advance(TimeSpan.FromMinutes(1));
@@ -153,7 +153,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task A_client_that_has_used_up_a_quota_gets_its_response_and_is_muted_for_the_throttle_time()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
@@ -177,7 +177,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task Followers_come_in_over_a_listener_of_their_own_when_clients_have_reached_their_limits()
     {
-        await using var server = await Server.StartAsync(
+        await using var server = await StartServerAsync(
             new NetworkSettings { IsForBrokers = true }, ConnectionLimits.None with { MaxConnections = 0, MaxNewPerSecond = 0 });
         using var follower = server.Connect();
         await IsServedAsync(follower);
@@ -186,7 +186,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task New_connections_beyond_the_rate_wait_for_the_next_second()
     {
-        await using var server = await Server.StartAsync(limits: ConnectionLimits.None with { MaxNewPerSecond = 1 });
+        await using var server = await StartServerAsync(limits: ConnectionLimits.None with { MaxNewPerSecond = 1 });
         using var first = server.Connect();
         await IsServedAsync(first);
         using var second = server.Connect();
@@ -200,7 +200,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task A_silent_connection_is_closed_and_one_whose_response_is_on_its_way_is_not()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var silent = server.Connect();
         using var waiting = server.Connect();
         await IsServedAsync(silent);
@@ -214,7 +214,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task A_negative_idle_time_closes_nobody()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
         using var client = server.Connect();
         await IsServedAsync(client);
         server.Time.Advance(TimeSpan.FromDays(1));
@@ -225,7 +225,7 @@ public sealed class ConnectionLimitTests
     public async Task A_client_that_takes_nothing_of_a_response_is_closed_and_a_slow_one_is_not()
     {
         using var log = new LogOnDisk(batches: 48, batchBytes: 1_000_000, segmentBytes: 1 << 30);
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 11, 1, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
@@ -244,7 +244,7 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task Stopping_closes_connections_and_waits_for_requests()
     {
-        var server = await Server.StartAsync();
+        var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
@@ -260,7 +260,7 @@ public sealed class ConnectionLimitTests
     public async Task Stopping_does_not_wait_for_ever_for_a_request_that_nothing_responds()
     {
         var logs = new CapturedLogs();
-        var server = await Server.StartAsync(logs: logs);
+        var server = await StartServerAsync(logs: logs);
         using var client = server.Connect();
         // With a response to another one before it: the writer may not have come to the request yet when the server stops, and names the last that it
         // had.

@@ -5,12 +5,12 @@ namespace Milena.Broker.Tests.Network;
 /// <summary>Runs while no other test does: what is measured is the memory of the whole process.</summary>
 [CollectionDefinition(nameof(FrameSizeAllocationTests), DisableParallelization = true)]
 [Collection(nameof(FrameSizeAllocationTests))]
-public sealed class FrameSizeAllocationTests
+public class FrameSizeAllocationTests : SocketTest
 {
     [Fact]
     public async Task A_large_size_that_is_only_announced_costs_little_memory()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         var before = GC.GetTotalAllocatedBytes(precise: true);
         for (var i = 0; i < 10; i++)
         {

@@ -2,19 +2,32 @@ using System.Buffers.Binary;
 using Milena.Network;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Threading;
 
 namespace Milena.Broker.Tests.Network;
 
-public sealed class FramingTests
+public class FramingTests : SocketTest
 {
     private const short MetadataVersion = 12;
 
     private static readonly MetadataRequest AnyRequest = new() { Topics = [] };
 
     [Fact]
+    public async Task A_request_starts_on_an_event_loop_unless_sockets_are_portable()
+    {
+        await using var server = await StartServerAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
+        await server.Dispatcher.ArrivalsAsync(1);
+        server.Dispatcher.Respond(1, new MetadataResponse());
+
+        Assert.Equal(EventLoop.IsSupported && !UsesPortableSockets, server.Dispatcher[1].CameOnEventLoop);
+    }
+
+    [Fact]
     public async Task Responses_leave_in_the_order_of_the_requests_and_not_of_the_work()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         for (var id = 1; id <= 3; id++)
         {
@@ -35,7 +48,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_request_that_may_not_overlap_starts_when_those_before_it_have_their_responses()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(
         [
@@ -61,7 +74,7 @@ public sealed class FramingTests
     [Fact]
     public async Task Whatever_comes_behind_a_fetch_hurries_it_but_for_other_fetches()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Fetch, 12, 1, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
@@ -89,7 +102,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_request_that_wants_no_response_gets_none()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Produce, 9, 1, new ProduceRequest { Acks = 0 });
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
@@ -102,7 +115,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_connection_may_end_with_a_response_that_is_still_read()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         for (var id = 1; id <= 3; id++)
         {
@@ -122,7 +135,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_frame_may_come_a_byte_at_a_time_and_two_in_one_piece()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         var frame = RawClient.Frame(ApiKey.ApiVersions, 3, 7, new ApiVersionsRequest { ClientSoftwareName = "raw", ClientSoftwareVersion = "1" });
         foreach (var value in frame)
@@ -158,7 +171,7 @@ public sealed class FramingTests
     [MemberData(nameof(Malformed))]
     public async Task What_is_malformed_closes_its_connection_and_no_other(string what, byte[] bytes)
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxRequestBytes = NetworkTestLimits.MaxRequestBytes });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxRequestBytes = NetworkTestLimits.MaxRequestBytes });
         using var other = server.Connect();
         using var client = server.Connect();
         client.Send(bytes);
@@ -173,7 +186,7 @@ public sealed class FramingTests
     [Fact]
     public async Task Bytes_behind_a_request_are_passed_over()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(Longer(RawClient.Frame(ApiKey.Metadata, 13, 3, new MetadataRequest { Topics = null })));
         await server.Dispatcher.ArrivalsAsync(1);
@@ -187,7 +200,7 @@ public sealed class FramingTests
     [Fact]
     public async Task An_unknown_version_of_ApiVersions_gets_a_response_of_version_0()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send([.. RawClient.Size(10), 0, 18, 0, 99, 0, 0, 0, 3, 0, 0]);
         var frame = await client.ReadFrameAsync();
@@ -198,7 +211,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_handler_that_throws_costs_its_connection_and_no_other()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         using var other = server.Connect();
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
@@ -212,7 +225,7 @@ public sealed class FramingTests
     [Fact]
     public async Task A_client_that_leaves_ends_what_waits_for_it()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using (var client = server.Connect())
         {

@@ -6,12 +6,12 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
-public sealed class LargeBufferTests
+public class LargeBufferTests : SocketTest
 {
     [Fact]
     public async Task The_memory_of_a_large_request_is_free_for_other_uses_when_it_is_served()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         var request = new ProduceRequest { TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }] };
         client.Send(ApiKey.Produce, version: 9, correlationId: 1, request);

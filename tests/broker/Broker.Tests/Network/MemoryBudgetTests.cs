@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>What requests in work may take together, and what one client can do to the others with it.</summary>
-public sealed class MemoryBudgetTests
+public class MemoryBudgetTests : SocketTest
 {
     private const short ProduceVersion = 9;
     private const int MiB = 1 << 20;
@@ -14,7 +14,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task Requests_that_are_only_announced_stop_nobody()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
         var clients = Enumerable.Range(0, 6).Select(_ => server.Connect()).ToList();
         clients.ForEach(client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
         await server.WhenBudgetAsync(budget => budget.Held >= clients.Count * 4096);
@@ -31,7 +31,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task Slow_uploads_count_with_what_has_arrived_of_them()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 16 * MiB });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 16 * MiB });
         var slow = Enumerable.Range(0, 20).Select(_ => server.Connect()).ToList();
         slow.ForEach(client => client.Send(Produce[..100_000]));
         using var quick = server.Connect();
@@ -45,7 +45,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task Uploads_that_fill_the_memory_together_all_come_to_an_end()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB });
         var uploads = Enumerable.Range(0, 5)
             .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, Of(new byte[3 * MiB])))).ToList();
         // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
@@ -77,7 +77,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task A_client_that_leaves_a_request_unfinished_is_closed_when_others_wait_for_its_memory()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
         using var withholding = server.Connect();
         withholding.Send([.. RawClient.Size(6 * MiB), .. Produce[sizeof(int)..], .. new byte[MiB + (MiB / 2)]]);
         await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
@@ -94,7 +94,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task Fetches_and_heartbeats_do_not_wait_for_the_memory_that_producers_fill()
     {
-        await using var server = await Server.StartAsync(new NetworkSettings { MaxInFlightBytes = Produce.Length });
+        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = Produce.Length });
         using var first = server.Connect();
         using var second = server.Connect();
         first.Send(Produce);
@@ -121,7 +121,7 @@ public sealed class MemoryBudgetTests
     [Fact]
     public async Task Bytes_are_given_back_when_all_who_need_them_have_released_though_the_response_is_awaited()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(Produce);
         await server.Dispatcher.ArrivalsAsync(1);

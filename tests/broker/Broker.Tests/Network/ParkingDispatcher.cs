@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Milena.Network;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Threading;
 
 namespace Milena.Broker.Tests.Network;
 
@@ -15,7 +16,10 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
 
     /// <param name="PendingBefore">Requests that had come and were not served when this one came.</param>
     public sealed record Parked(
-        RequestContext Context, IRequestMessage Request, TaskCompletionSource<IResponseMessage?> Response, int PendingBefore);
+        RequestContext Context, IRequestMessage Request, TaskCompletionSource<IResponseMessage?> Response, int PendingBefore)
+    {
+        public bool CameOnEventLoop { get; } = EventLoop.OfThread is not null;
+    }
 
     public int Count => _parked.Count;
 

@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>Records that are sent from their file, and records that are copied, for the same clients.</summary>
-public sealed class RecordsWriterTests
+public class RecordsWriterTests : SocketTest
 {
     /// <summary>The last one whose responds have the plain header.</summary>
     private const short FetchVersion = 11;
@@ -22,7 +22,7 @@ public sealed class RecordsWriterTests
     public async Task Responses_hold_the_bytes_of_their_segments_in_order_whichever_way_they_go(bool fromFile)
     {
         using var log = new LogOnDisk(batches: 200, batchBytes: 30_000, segmentBytes: 1_000_000);
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         (long Offset, int MaxBytes)[][] responses =
         [
@@ -71,7 +71,7 @@ public sealed class RecordsWriterTests
     public async Task What_must_come_from_the_disk_is_read_on_a_thread_of_its_own(int bytes, bool showsFile)
     {
         using var log = new LogOnDisk(batches: 1, batchBytes: bytes, segmentBytes: 1 << 30);
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         var expected = log.BytesOf(0);
         log.EvictFromMemory();
@@ -88,7 +88,7 @@ public sealed class RecordsWriterTests
     public async Task A_client_that_is_reset_in_the_middle_of_its_records_releases_everything(bool fromFile)
     {
         using var log = Large();
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         var records = new Watched(log.Read(0), fromFile);
         var later = new Watched(log.Read(0), fromFile);
         using (var client = server.Connect())
@@ -112,7 +112,7 @@ public sealed class RecordsWriterTests
     public async Task A_segment_that_retention_deletes_meanwhile_still_arrives_whole(bool fromFile)
     {
         using var log = Large();
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         var expected = log.BytesOf(0);
         var file = Assert.Single(log.SegmentFiles);
@@ -136,7 +136,7 @@ public sealed class RecordsWriterTests
     {
         using var log = Large();
         var reported = new CapturedLogs();
-        await using var server = await Server.StartAsync(logs: reported);
+        await using var server = await StartServerAsync(logs: reported);
         using var client = server.Connect();
         var records = new Watched(log.Read(0), fromFile);
         await FetchAsync(server, client, 1, records);
@@ -155,7 +155,7 @@ public sealed class RecordsWriterTests
     [Fact]
     public async Task Responses_given_before_a_rejection_still_arrive()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         client.Send(ApiKey.Metadata, 12, 1, new MetadataRequest { Topics = [] });
         client.Send(ApiKey.Produce, 9, 2, new ProduceRequest { Acks = 0 });
@@ -169,7 +169,7 @@ public sealed class RecordsWriterTests
     [Fact]
     public async Task A_large_request_arrives_whole_between_small_ones()
     {
-        await using var server = await Server.StartAsync();
+        await using var server = await StartServerAsync();
         using var client = server.Connect();
         var records = new byte[5_000_000];
         new Random(7).NextBytes(records);

@@ -9,7 +9,7 @@ using Milena.Wire;
 
 namespace Milena.Broker.Tests.Network;
 
-public sealed class SaslLoginTests
+public class SaslLoginTests : SocketTest
 {
     private const short MetadataVersion = 12;
 
@@ -69,7 +69,7 @@ public sealed class SaslLoginTests
     {
         var passwords = new CountedPasswords();
         var login = new LoginSettings([new OfferedMechanism(new PlainMechanism(passwords), default)]) { FailureDelay = TimeSpan.Zero };
-        await using var server = await Server.StartAsync(new NetworkSettings { Login = login }, logs: _logs);
+        await using var server = await StartServerAsync(new NetworkSettings { Login = login }, logs: _logs);
         using var client = server.Connect();
         byte[] attempt =
         [
@@ -195,6 +195,6 @@ public sealed class SaslLoginTests
     {
         var plain = new PlainMechanism(new ConfiguredPasswords([new("alice", "secret")]));
         var login = new LoginSettings([new OfferedMechanism(plain, session)]) { FailureDelay = delay ?? TimeSpan.FromMilliseconds(100) };
-        return await Server.StartAsync(new NetworkSettings { Login = login }, logs: _logs);
+        return await StartServerAsync(new NetworkSettings { Login = login }, logs: _logs);
     }
 }

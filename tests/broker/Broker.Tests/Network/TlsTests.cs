@@ -9,7 +9,7 @@ using Milena.Wire;
 namespace Milena.Broker.Tests.Network;
 
 [Trait("Set", "Full")]
-public sealed class TlsTests : IDisposable
+public class TlsTests : SocketTest, IDisposable
 {
     private const short MetadataVersion = 12;
     private const short FetchVersion = 11;
@@ -21,7 +21,11 @@ public sealed class TlsTests : IDisposable
 
     private TlsOptions Trusting => new() { TrustStoreFile = _certificates.Authority };
 
-    public void Dispose() => _certificates.Dispose();
+    public void Dispose()
+    {
+        _certificates.Dispose();
+        GC.SuppressFinalize(this);
+    }
 
     [Fact]
     public async Task Records_of_any_size_arrive_whole()
@@ -73,7 +77,7 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task A_client_with_tls_is_named_where_there_is_none()
     {
-        await using var server = await Server.StartAsync(logs: _logs);
+        await using var server = await StartServerAsync(logs: _logs);
         var error = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
         Assert.Contains("may have no TLS there", error.Message, StringComparison.Ordinal);
         await server.WaitForCapacityAsync(0);
@@ -199,7 +203,7 @@ public sealed class TlsTests : IDisposable
     private async Task<Server> StartAsync(ClientCertificates clients = ClientCertificates.None, string rules = "DEFAULT")
     {
         var options = Trusting with { KeyStoreFile = _certificates.IssueFile("server.pem", "CN=localhost") };
-        return await Server.StartAsync(
+        return await StartServerAsync(
             time => new NetworkSettings
             {
                 Tls = new ServerTls(

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
@@ -80,7 +81,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             }
         }
 
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = SocketOptions.CreateWithoutDelay();
         try
         {
             await socket.ConnectAsync(host, port, cancel);

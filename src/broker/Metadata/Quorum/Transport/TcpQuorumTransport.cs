@@ -120,7 +120,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     {
         // Yield first: the calls below may complete synchronously and would block the accept loop.
         await Task.Yield();
-        socket.NoDelay = true;
+        socket.TryDisableDelay();
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         try
         {

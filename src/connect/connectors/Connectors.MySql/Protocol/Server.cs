@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Milena.Model;
 
 namespace Milena.Connectors.MySql;
 
@@ -22,13 +23,13 @@ internal sealed class Server(ConfigValues config)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(_timeout);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = SocketOptions.CreateWithoutDelay();
         try
         {
             // A snapshot's query may be silent for long, so only TCP can tell that the server is gone.
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 60);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
+            socket.TryEnableKeepAlive();
+            socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 60);
+            socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
             await socket.ConnectAsync(_host, _port, limit.Token);
             var session = new Session(new Packets(new NetworkStream(socket, ownsSocket: true)));
             await _login.RunAsync(session.Packets, limit.Token);
