@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Connect.Api;
+using Milena.Patterns;
 using Milena.TextFiles;
 
 namespace Milena.Connectors.Syslog;
@@ -51,7 +52,8 @@ public sealed class SyslogSourceConnector : SourceConnector
         new(Zone, ConfigType.String, "The time zone of messages that name none, such as Europe/Oslo. Left out, that of this machine.")
         {
             Group = "Messages",
-            FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone"
+            FindProblem = value =>
+                TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone"
         },
         new(Chain, ConfigType.String, "For TCPSSL: a PEM file with the certificate and those that it is signed with.")
         {

@@ -1,5 +1,6 @@
 using System.Net;
 using Milena.Connect.Api;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Syslog;
 
@@ -23,7 +24,9 @@ internal sealed class SyslogSourceTask : SourceTask
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
         _topic = SyslogSourceConnector.TopicOf(config);
         _parser = new SyslogParser(
-            config.Find(SyslogSourceConnector.Zone) is { } zone ? TimeZoneInfo.FindSystemTimeZoneById(zone) : TimeZoneInfo.Local);
+            config.Find(SyslogSourceConnector.Zone) is { } zone
+                ? TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zone))
+                : TimeZoneInfo.Local);
         _listener = new SyslogListener(
             new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port), protocol != "UDP",
             SyslogSourceConnector.TlsOf(config), _messages, context);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
@@ -84,7 +85,7 @@ internal static partial class CelTimes
             return time.ToOffset(zone[0] == '-' ? -offset : offset);
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var known)
+        return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(zone), out var known)
             ? TimeZoneInfo.ConvertTime(time, known)
             : throw new CelException($"There is no time zone '{zone}'.");
     }

@@ -62,7 +62,7 @@ public static class TimeZones
 
         try
         {
-            return TimeZoneInfo.FindSystemTimeZoneById(name);
+            return TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(name));
         }
         catch (Exception e)
             when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException or ArgumentException)

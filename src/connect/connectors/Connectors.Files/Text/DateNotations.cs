@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Text;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Files;
 
@@ -49,7 +50,7 @@ internal sealed class DateNotations
     public DateNotations(IReadOnlyList<string> given, string zone)
     {
         _all = [.. given.Select(DateNotation.OfJava), .. Usual];
-        _zone = TimeZoneInfo.FindSystemTimeZoneById(zone);
+        _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zone));
         GivenCount = given.Count;
         All = _all.Length >= 64 ? ulong.MaxValue : (1UL << _all.Length) - 1;
     }

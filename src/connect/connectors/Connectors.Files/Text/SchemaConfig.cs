@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Files;
 
@@ -100,5 +101,5 @@ internal static class SchemaConfig
     }
 
     private static string? FindZoneProblem(object value) =>
-        TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone on this machine";
+        TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone on this machine";
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Http;
 
@@ -29,7 +30,7 @@ internal sealed class ResponseReader
             : named.FirstOrDefault(entry => entry.Name == Position.TimeName).Pointer;
         _properties = [.. named.Where(entry => entry.Name is not (Position.KeyName or Position.TimeName))];
         _formats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
-        _zone = TimeZoneInfo.FindSystemTimeZoneById(config.GetString(SourceKeys.TimeZone));
+        _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(config.GetString(SourceKeys.TimeZone)));
     }
 
     /// <summary>Whether records have timestamps, by which new records are recognized.</summary>

@@ -1,3 +1,5 @@
+using Milena.Patterns;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>The settings of the source, by the names of castorm's connector. Those about pages, tokens and limits are ours.</summary>
@@ -148,7 +150,8 @@ internal static class SourceKeys
         new(TimeZone, ConfigType.String, "The zone of times that name none.")
         {
             Default = "UTC", Group = "Response", Importance = ConfigImportance.Low,
-            FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone"
+            FindProblem = value =>
+                TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone"
         },
         Class(Mapper, "http.record.SchemedKvSourceRecordMapper", "http.record.StringKvSourceRecordMapper", "http.record.JsonSourceRecordMapper"),
         new(Order, ConfigType.String, "The order of the list by time. IMPLICIT finds it out.")

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Jdbc;
 
@@ -44,6 +45,6 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
             return TimeZoneInfo.CreateCustomTimeZone(name, offset[0] == '-' ? -distance : distance, name, name);
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone : null;
+        return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(name), out var zone) ? zone : null;
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Patterns;
 
 namespace Milena.Connectors.S3;
 
@@ -20,7 +21,7 @@ internal static class Zones
                 : null;
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone : null;
+        return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(name), out var zone) ? zone : null;
     }
 
     /// <summary>The next time at which a period ends, counted from midnight. The last one of a day ends with the day.</summary>

@@ -50,7 +50,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             }
             else
             {
-                _socket.ReceiveBufferSize = DatagramBuffer;
+                _socket.TrySetOption(SocketOptionLevel.Socket, SocketOptionName.ReceiveBuffer, DatagramBuffer);
             }
         }
         catch (SocketException e)
