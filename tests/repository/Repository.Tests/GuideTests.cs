@@ -44,9 +44,7 @@ public sealed class GuideTests
     public void The_command_line_finds_the_larger_order()
     {
         using var reader = new ReaderOfGuide();
-        var output = reader.Run(Start.TheBlock("bash", "milena produce"));
-        Assert.EndsWith("{\"apples\": 7}\n", output, StringComparison.Ordinal);
-        Assert.DoesNotContain("{\"apples\": 2}", output, StringComparison.Ordinal);
+        FindLargerOrder(reader);
     }
 
     [SkippableFact]
@@ -55,29 +53,14 @@ public sealed class GuideTests
         Clients.Need("kcat", "apt-get install kcat");
         Clients.Need("bash", "the page's lines are bash");
         using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
-        var lines = Start.TheBlock("bash", "kcat -b").At(node).Lines.ToList();
-        Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
-        foreach (var line in lines)
-        {
-            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", $"{Clients.KcatFunction}\n{line.Command}"]));
-        }
-
-        Assert.Equal(("alice", "hello"), ConfluentClient.ReadFirst(node.Address, "chat"));
+        RunTour(node);
     }
 
     [SkippableFact]
     public void The_first_connector_loads_the_crates_and_SQL_finds_them()
     {
         using var reader = new ReaderOfGuide(services: ["registry", "connect", "sql"]);
-        var load = Start.TheBlock("bash", "milena connect").With("connect apply", "connect apply --worker http://127.0.0.1:8083");
-        Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
-
-        var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "crates").Text}END");
-        string[] expected =
-        [
-            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_1", "FRUIT,ORIGIN,KG", "apple,Italy,40",
-        ];
-        Assert.Equal(expected, output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        LoadAndQueryCrates(reader);
     }
 
     [SkippableFact]
@@ -125,6 +108,38 @@ public sealed class GuideTests
             .Where(text => folders.Any(folder => text.StartsWith(folder, StringComparison.Ordinal))).ToList();
         Assert.Contains("config/node.conf", paths);
         Assert.All(paths, path => Assert.True(Path.Exists(Checkout.PathOf(path)), $"A page names {path}, which does not exist."));
+    }
+
+    internal static void FindLargerOrder(ReaderOfGuide reader)
+    {
+        var output = reader.Run(Start.TheBlock("bash", "milena produce")).ReplaceLineEndings("\n");
+        Assert.EndsWith("{\"apples\": 7}\n", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("{\"apples\": 2}", output, StringComparison.Ordinal);
+    }
+
+    internal static void RunTour(NodeProcess node)
+    {
+        var lines = Start.TheBlock("bash", "kcat -b").At(node).Lines.ToList();
+        Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
+        foreach (var line in lines)
+        {
+            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", $"{Clients.KcatFunction}\n{line.Command}"]));
+        }
+
+        Assert.Equal(("alice", "hello"), ConfluentClient.ReadFirst(node.Address, "chat"));
+    }
+
+    internal static void LoadAndQueryCrates(ReaderOfGuide reader)
+    {
+        var load = Start.TheBlock("bash", "milena connect").With("connect apply", "connect apply --worker http://127.0.0.1:8083");
+        Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
+
+        var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "crates").Text}END");
+        string[] expected =
+        [
+            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_1", "FRUIT,ORIGIN,KG", "apple,Italy,40",
+        ];
+        Assert.Equal(expected, output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
     private static string Numbers(int first, int last) => string.Concat(Enumerable.Range(first, last - first + 1).Select(number => $"{number}\n"));

@@ -15,6 +15,12 @@ internal sealed class ReaderOfGuide : IDisposable
     /// <param name="start">A block that ends by starting a node, which then gets free ports and data of its own. Null for a plain node.</param>
     /// <param name="services">Those that it serves: <c>registry</c>, <c>rest</c>, <c>connect</c> or <c>sql</c>.</param>
     public ReaderOfGuide(CodeBlock? start = null, params string[] services)
+        : this(NodeProcess.Program, start, services)
+    {
+    }
+
+    /// <param name="program">Runs the node and the commands.</param>
+    public ReaderOfGuide(string program, CodeBlock? start, string[] services)
     {
         Clients.Need("bash", "the page's lines are bash");
         // The script's arguments are the program, the word start, and the test's options.
@@ -24,7 +30,7 @@ internal sealed class ReaderOfGuide : IDisposable
             {{start?.Text ?? "milena start"}}
             """;
         var addresses = new Dictionary<string, string> { ["registry"] = _registry, ["rest"] = _rest, ["connect"] = _connect, ["sql"] = _sql };
-        Node = new NodeProcess { Launcher = ["bash", "-e", "-c", script.ReplaceLineEndings("\n")] }
+        Node = new NodeProcess { Executable = program, Launcher = ["bash", "-e", "-c", script.ReplaceLineEndings("\n")] }
             .Start([.. NodeProcess.SmallCoordinators, .. services.SelectMany(service => new[] { $"--{service}-listen", addresses[service] })]);
         _folder = Directory.CreateTempSubdirectory("milena-guide-");
     }
@@ -49,7 +55,7 @@ internal sealed class ReaderOfGuide : IDisposable
             {{Clients.KcatFunction}}
             milena() {
               case $1 in produce|consume|key|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
-              '{{NodeProcess.Program}}' "$@"
+              '{{Node.Executable}}' "$@"
             }
             {{commands}}
             """;
