@@ -15,6 +15,7 @@ public sealed partial class SecurityPageTests : IDisposable
     [SkippableFact]
     public async Task The_commands_start_a_node_with_tls_and_let_its_user_log_in()
     {
+        Skip.IfNot(OperatingSystem.IsLinux(), "the page's lines are for the openssl and the shell tools of Linux");
         Clients.Need("openssl", "apt-get install openssl");
         Clients.Need("bash", "the page's lines are bash");
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/operate/security.md"));

@@ -40,7 +40,7 @@ public sealed class ReplicaMoveTests
         Assert.Equal(node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId, cluster.Controller.Find(Orders).DirectoryOf(broker));
         await cluster.WhenAsync(
             "the old folder is gone",
-            () => !cluster.DiskOf(broker).AllFiles.Any(file => file.StartsWith(from + "/orders", StringComparison.Ordinal)));
+            () => !cluster.DiskOf(broker).AllFiles.Any(file => file.StartsWith(Path.Combine(from, "orders"), StringComparison.Ordinal)));
         Assert.Equal(1, cluster.Controller.Find(Orders).Leader);
         Assert.Equal(0, cluster.Controller.Find(Orders).LeaderEpoch);
     }

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Storage;
 
 public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
 {
-    private const string Path = "/data";
+    private static readonly string Path = System.IO.Path.GetFullPath("/data");
     private static readonly LogSettings Compacted = new() { CleanupPolicy = CleanupPolicies.Compact };
 
     private readonly FaultyDisk _disk = new();
@@ -75,7 +75,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     {
         Write(Log("orders"), 100);
         Assert.True(_cleaner.CleanNext());
-        Assert.Contains("orders 0 100", Encoding.ASCII.GetString(_disk.Content($"{Path}/cleaner-offset-checkpoint")), StringComparison.Ordinal);
+        var checkpoint = _disk.Content(System.IO.Path.Combine(Path, "cleaner-offset-checkpoint"));
+        Assert.Contains("orders 0 100", Encoding.ASCII.GetString(checkpoint), StringComparison.Ordinal);
         _directory.Dispose();
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
@@ -281,7 +282,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => last);
     }
 
-    private LogDirectory Open(string path = Path)
+    private LogDirectory Open(string path = "/data")
     {
         Assert.True(
             LogDirectory.TryOpen(path, "cluster", 1, new LogEnvironment(_disk, _time, new Random(1), this), out var directory, out var problem),

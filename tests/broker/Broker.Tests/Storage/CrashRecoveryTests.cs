@@ -54,14 +54,15 @@ public sealed class CrashRecoveryTests
     public void No_part_of_a_checkpoint_passes_for_all_of_it()
     {
         var disk = new FaultyDisk();
-        disk.CreateFolder("/data");
-        TextCheckpoint.Write(disk, "/data/epochs", ["3 0", "5 58"], sync: true);
-        var whole = disk.ReadAll("/data/epochs");
-        Assert.Equal(["3 0", "5 58"], TextCheckpoint.TryRead(disk, "/data/epochs", fields: 2)!.Select(fields => string.Join(' ', fields)));
+        var path = Path.GetFullPath("/data/epochs");
+        disk.CreateFolder(Path.GetDirectoryName(path)!);
+        TextCheckpoint.Write(disk, path, ["3 0", "5 58"], sync: true);
+        var whole = disk.ReadAll(path);
+        Assert.Equal(["3 0", "5 58"], TextCheckpoint.TryRead(disk, path, fields: 2)!.Select(fields => string.Join(' ', fields)));
         for (var length = 0; length < whole.Length; length++)
         {
-            disk.Replace("/data/epochs", whole[..length], sync: true);
-            Assert.Null(TextCheckpoint.TryRead(disk, "/data/epochs", fields: 2));
+            disk.Replace(path, whole[..length], sync: true);
+            Assert.Null(TextCheckpoint.TryRead(disk, path, fields: 2));
         }
     }
 

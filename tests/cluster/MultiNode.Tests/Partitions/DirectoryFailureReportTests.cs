@@ -20,7 +20,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
 {
     private const string ClusterId = "cluster";
 
-    private static readonly string[] Paths = ["/data1", "/data2", "/data3"];
+    private static readonly string[] Paths = [Path.GetFullPath("/data1"), Path.GetFullPath("/data2"), Path.GetFullPath("/data3")];
     private static readonly TimeSpan ReportWithin = TimeSpan.FromMinutes(5);
 
     private readonly PausingClock _time = new();

@@ -7,12 +7,13 @@ public class DroppedRecordTests
 {
     private const string Schema = """{"type": "STRUCT", "fieldSchemas": {"n": {"type": "INT64"}}}""";
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("a: b.csv", "n\n", "{0}\n", "'n'")]
     [InlineData("a.json", "", "{{\"n\": \"{0}\"}}\n", "'n'")]
     [InlineData("a.log", "#Fields: sc-bytes\n", "{0}\n", "'sc-bytes'")]
     public async Task Each_bad_record_is_reported_once_while_its_file_grows_and_the_task_restarts(string name, string head, string line, string field)
     {
+        Skip.If(OperatingSystem.IsWindows() && name.Contains(':', StringComparison.Ordinal), "Windows permits no colon in a file name.");
         foreach (var seed in TestProfile.Seeds(3, 100))
         {
             var random = new Random(seed);

@@ -159,7 +159,12 @@ public class FolderChangeTests
     {
         await using var source = await FolderSource.OfCsv(("input.path.walk.recursively", "true"), ("cleanup.policy", "MOVEBYDATE")).StartAsync();
         Directory.CreateDirectory(Path.Combine(source.Input, "folder.csv"));
-        File.CreateSymbolicLink(Path.Combine(source.Input, "nowhere.csv"), Path.Combine(source.Input, "nothing"));
+        // Windows permits links only to administrators.
+        if (!OperatingSystem.IsWindows())
+        {
+            File.CreateSymbolicLink(Path.Combine(source.Input, "nowhere.csv"), Path.Combine(source.Input, "nothing"));
+        }
+
         // At midnight, not all would have one day.
         var day = new DateTime(2026, 1, 2, 12, 0, 0, DateTimeKind.Utc);
         source.Write("a.csv", "id\n1\n");
@@ -182,7 +187,8 @@ public class FolderChangeTests
             (records[1].SourcePartition["fileName"], records[1].Headers.Single(header => header.Name == "file.relative.path").Value));
         Assert.Equal(["a.csv", "empty.csv", "only-names.csv"], source.Files("finished/2026-01-02"));
         Assert.False(Directory.Exists(Path.Combine(source.Input, "north")));
-        Assert.Equal([".c.csv", "b.csv.PROCESSING", "d.csv.part", "nowhere.csv"], source.Files());
+        string[] links = OperatingSystem.IsWindows() ? [] : ["nowhere.csv"];
+        Assert.Equal([".c.csv", "b.csv.PROCESSING", "d.csv.part", .. links], source.Files());
     }
 
     [Fact]

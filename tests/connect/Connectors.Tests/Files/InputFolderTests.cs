@@ -8,12 +8,13 @@ public sealed class InputFolderTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("MOVE", false)]
     [InlineData("MOVE", true)]
     [InlineData("MOVEBYDATE", false)]
     public async Task A_finished_file_stays_and_is_read_once(string policy, bool isLink)
     {
+        Skip.If(isLink && OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var finished = isLink ? Directory.CreateSymbolicLink(Path.Combine(_root, "done"), Input).FullName : Input + "/";
         await using var source = await FolderSource.OfCsv(
             ("input.path", Input), ("finished.path", finished), ("cleanup.policy", policy), ("input.path.walk.recursively", "true")).StartAsync();

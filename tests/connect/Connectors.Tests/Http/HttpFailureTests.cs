@@ -97,8 +97,8 @@ public class HttpFailureTests
     public async Task A_service_that_is_away_is_waited_for()
     {
         await using var source = await SourceOf(new Uri($"http://127.0.0.1:{FreePorts.One()}")).StartAsync();
-        Assert.EndsWith(
-            "cannot be reached: Connection refused",
+        Assert.Contains(
+            $"cannot be reached: {new SocketException((int)SocketError.ConnectionRefused).Message.TrimEnd('.')}",
             (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).Message,
             StringComparison.Ordinal);
         Assert.StartsWith("Waits for the service", source.Reported["service"], StringComparison.Ordinal);

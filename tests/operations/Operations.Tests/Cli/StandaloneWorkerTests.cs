@@ -34,7 +34,7 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
 
         var first = await RunWorkerAsync(files, async http =>
         {
-            await Wait.UntilAsync(async () => await File.ReadAllTextAsync(output) == "1\n22\n");
+            await Wait.UntilAsync(async () => await ReadSharedAsync(output) == "1\n22\n");
             Assert.Equal("""["in","later","out"]""", await http.GetStringAsync(new Uri("connectors", UriKind.Relative)));
             await Wait.UntilAsync(async () =>
                 JsonElement.Parse(await http.GetStringAsync(new Uri("connectors/later/status", UriKind.Relative)))
@@ -42,10 +42,10 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         });
         await File.AppendAllTextAsync(input, "333\n");
         var second = await RunWorkerAsync(
-            files, _ => Wait.UntilAsync(async () => (await File.ReadAllTextAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
+            files, _ => Wait.UntilAsync(async () => (await ReadSharedAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
 
         Assert.Equal((0, "", 0), (first.ExitCode, first.Errors, second.ExitCode));
-        Assert.Equal("1\n22\n333\n", await File.ReadAllTextAsync(output));
+        Assert.Equal("1\n22\n333\n", await ReadSharedAsync(output));
         Assert.DoesNotContain("connect-", (await RunAsync("topic", "list")).Succeeded(), StringComparison.Ordinal);
     }
 
@@ -123,5 +123,12 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         public TaskCompletionSource<string> Written { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override Task WriteLineAsync(string? value) => Task.FromResult(Written.TrySetResult(value ?? ""));
+    }
+
+    /// <summary>On Windows, a reader must allow the writer that has the file open.</summary>
+    private static async Task<string> ReadSharedAsync(string path)
+    {
+        using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+        return await reader.ReadToEndAsync();
     }
 }

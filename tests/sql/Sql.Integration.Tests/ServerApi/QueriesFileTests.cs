@@ -43,7 +43,7 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
         await using var sql = await StartAsync();
         var response = await sql.GetAsync("/info");
         Assert.Equal(400, response.Status);
-        Assert.Contains($"{_file}, line 4: a file of statements takes CREATE", response.Text, StringComparison.Ordinal);
+        Assert.Contains($"{Path.GetFileName(_file)}, line 4: a file of statements takes CREATE", response.Text, StringComparison.Ordinal);
         Assert.Contains(
             "there is no such file",
             Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message,

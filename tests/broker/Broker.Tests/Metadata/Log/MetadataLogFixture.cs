@@ -11,8 +11,8 @@ namespace Milena.Broker.Tests.Metadata.Log;
 /// <summary>A metadata log on a disk in memory, and a listener that applies what is committed to a store, as a node does.</summary>
 internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
 {
-    public const string Directory = "/data";
-    public const string Folder = "/data/__cluster_metadata-0";
+    public static readonly string Directory = Path.GetFullPath("/data");
+    public static readonly string Folder = Path.GetFullPath("/data/__cluster_metadata-0");
 
     private readonly TestSignal _heard = new();
 

@@ -9,7 +9,7 @@ namespace Milena.Broker.Tests.Metadata.Snapshots;
 
 public sealed class SnapshotTests
 {
-    private const string Folder = "/data/__cluster_metadata-0";
+    private static readonly string Folder = Path.GetFullPath("/data/__cluster_metadata-0");
     private static readonly SnapshotId Id = new(100, 7);
 
     private readonly FaultyDisk _disk = new();
