@@ -3,13 +3,14 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Cli.Logins;
+using Milena.Operations;
 
 namespace Milena.Cli.Services;
 
 /// <summary>Asks a <see cref="Service"/> over HTTP: Milena's, or any other with Confluent's paths.</summary>
 internal sealed class ServiceClient : IDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(30);
 
     private readonly HttpClient _http;
     private readonly Service _service;
