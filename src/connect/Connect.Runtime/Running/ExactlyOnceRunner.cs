@@ -221,9 +221,10 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
     private async Task CommitAsync()
     {
-        _ended = Setup.Parts.Time.GetTimestamp();
+        var began = Setup.Parts.Time.GetTimestamp();
         if (_offsets.Count == 0)
         {
+            _ended = began;
             return;
         }
 
@@ -249,7 +250,9 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             throw;
         }
 
-        ReportCommit(Setup.Parts.Time.GetElapsedTime(_ended));
+        // After the commit, so that a slow one leaves the next transaction its whole interval.
+        _ended = Setup.Parts.Time.GetTimestamp();
+        ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
         _transaction = null;
         _offsets.Clear();
         _arrived.AddRange(_open);

@@ -165,6 +165,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                 if (_mustCommit || Setup.Parts.Time.GetElapsedTime(_committedAt) >= FlushInterval)
                 {
                     await CommitAsync(_positions.Partitions);
+                    // After the commit, so that a slow flush is not due again at once.
+                    _committedAt = Setup.Parts.Time.GetTimestamp();
                     Move();
                 }
 
@@ -379,7 +381,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
     private async Task CommitAsync(IReadOnlyCollection<SinkPartition> partitions)
     {
-        (_mustCommit, _committedAt) = (false, Setup.Parts.Time.GetTimestamp());
+        _mustCommit = false;
         var next = _positions.Next(partitions);
         if (next.Count == 0 || _lost is not null)
         {

@@ -284,11 +284,12 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private async Task CommitProcessedAsync(CancellationToken cancellation)
     {
-        _committedAt = _time.GetTimestamp();
         if (_isCommitting)
         {
             await CommitQuietlyAsync(Progress.ToCommit(_consumer.Assignment), cancellation);
         }
+
+        _committedAt = _time.GetTimestamp();
     }
 
     /// <summary>Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records again.</summary>

@@ -37,10 +37,11 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <summary>Writes all output of the tasks first, and then commits their offsets.</summary>
     /// <param name="all">The tasks of the thread.</param>
     /// <param name="ending">The tasks that are being revoked; null for none.</param>
-    public Task CommitAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending = null)
+    public async Task CommitAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending = null)
     {
+        await CommitNowAsync(all, ending);
+        // The interval begins after the commit. Otherwise a commit that outlasts it would be due again after one record.
         _committedAt = setup.Options.Time.GetTimestamp();
-        return CommitNowAsync(all, ending);
     }
 
     /// <summary>

@@ -43,15 +43,24 @@ internal sealed partial class PlainCommits(
             return Task.CompletedTask;
         }
 
-        _reportedAt = _setup.Options.Time.GetTimestamp();
-        var tasks = all.Where(running => _awaited.Contains(running.Task.Id.Subtopology) && running.Uncommitted().Any()).ToList();
-        return tasks.Count == 0 ? Task.CompletedTask : CommitTasksAsync(tasks, areEnding: false);
+        return CommitAwaitedTasksAsync(all);
     }
 
     public override ValueTask EnsureAsync() => membership.EnsureAsync();
 
     protected override Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending) =>
         CommitTasksAsync(ending ?? all, areEnding: ending is not null);
+
+    private async Task CommitAwaitedTasksAsync(IReadOnlyCollection<RunningTask> all)
+    {
+        var tasks = all.Where(running => _awaited.Contains(running.Task.Id.Subtopology) && running.Uncommitted().Any()).ToList();
+        if (tasks.Count > 0)
+        {
+            await CommitTasksAsync(tasks, areEnding: false);
+        }
+
+        _reportedAt = _setup.Options.Time.GetTimestamp();
+    }
 
     private async Task CommitTasksAsync(IReadOnlyCollection<RunningTask> tasks, bool areEnding)
     {

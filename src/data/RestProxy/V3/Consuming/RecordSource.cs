@@ -152,8 +152,8 @@ internal sealed class RecordSource : IAsyncDisposable
 
         if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_checkedAt) >= CheckInterval)
         {
-            _checkedAt = _time.GetTimestamp();
             var topic = await _request.Admin.DescribeTopicAsync(_request.Topic, cancellation: cancellation);
+            _checkedAt = _time.GetTimestamp();
             foreach (var partition in topic.Partitions.Where(partition => _offsets.TryAdd(partition.Partition, 0)))
             {
                 _consumer.AssignMore(new TopicPartition(_request.Topic, partition.Partition));
