@@ -42,9 +42,10 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
             RequestTimeout = Third,
             Producer = _client.Options.Producer.WithAllAcks() with { Linger = TimeSpan.Zero, DeliveryTimeout = Third },
         });
+        await using var sender = new LaneSender(client);
         var lease = new RelayLease(_options.Lease, _time);
         await SupervisedLoop.Restarts((error, pause) => RoundFailed(_logger, typeof(TContext).Name, pause, error))
-            .RunAsync(() => RelayAsync(client.Producer, lease, stoppingToken), stoppingToken).ConfigureAwait(false);
+            .RunAsync(() => RelayAsync(sender, lease, stoppingToken), stoppingToken).ConfigureAwait(false);
         await SupervisedLoop.Ends(error => NotReleased(_logger, typeof(TContext).Name, error))
             .RunAsync(() => services.InScopeAsync((TContext database) => ReleaseAsync(database, lease)), CancellationToken.None)
             .ConfigureAwait(false);
@@ -56,11 +57,11 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         return false;
     }
 
-    private async Task RelayAsync(Producer producer, RelayLease lease, CancellationToken stopping)
+    private async Task RelayAsync(LaneSender sender, RelayLease lease, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
         {
-            if (!await services.InScopeAsync((TContext database) => RoundAsync(database, producer, lease, stopping)).ConfigureAwait(false))
+            if (!await services.InScopeAsync((TContext database) => RoundAsync(database, sender, lease, stopping)).ConfigureAwait(false))
             {
                 await commits.WaitAsync(_options.PollInterval, _time, stopping).ConfigureAwait(false);
             }
@@ -68,7 +69,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     }
 
     /// <returns>False if this relay had nothing to do.</returns>
-    private async Task<bool> RoundAsync(TContext database, Producer producer, RelayLease lease, CancellationToken stopping)
+    private async Task<bool> RoundAsync(TContext database, LaneSender sender, RelayLease lease, CancellationToken stopping)
     {
         var (table, nowMs) = (database.Table<OutboxRecord>(), database.NowMs());
         // A time beyond the longest wait is from a clock that is ahead, and could hold its rows up for any length of time.
@@ -97,7 +98,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
 
         ConcurrentBag<long> sent = [];
         ConcurrentBag<(OutboxRecord Row, Exception Error)> failures = [];
-        await Task.WhenAll(rows.GroupBy(row => row.Lane).Select(SendInTurnAsync)).ConfigureAwait(false);
+        await Task.WhenAll(rows.GroupBy(row => row.Lane).Select(lane => SendLaneAsync([.. lane]))).ConfigureAwait(false);
 
         // Not cancelled when the host stops: the next relay would send these records again.
         var ids = sent.ToList();
@@ -109,23 +110,19 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
 
         return true;
 
-        // A record is sent only when the one before it is acknowledged. Otherwise it could overtake a record that the broker refuses.
-        async Task SendInTurnAsync(IEnumerable<OutboxRecord> lane)
+        bool MayBegin() => _time.GetElapsedTime(began) <= Third && !stopping.IsCancellationRequested;
+
+        async Task SendLaneAsync(List<OutboxRecord> lane)
         {
-            foreach (var row in lane.TakeWhile(_ => _time.GetElapsedTime(began) <= Third && !stopping.IsCancellationRequested))
+            var (count, error) = await sender.SendAsync(lane, MayBegin, givingUp.Token).ConfigureAwait(false);
+            foreach (var row in lane.Take(count))
             {
-                try
-                {
-                    await producer.SendAsync(
-                        row.Topic, row.Key, row.Value, OutboxHeaders.Unpack(row.Headers), partition: null,
-                        DateTimeOffset.FromUnixTimeMilliseconds(row.TimestampMs), givingUp.Token).ConfigureAwait(false);
-                    sent.Add(row.Id);
-                }
-                catch (Exception e)
-                {
-                    failures.Add((row, e is OperationCanceledException ? new TimeoutException("No broker has acknowledged the record in time.") : e));
-                    return;
-                }
+                sent.Add(row.Id);
+            }
+
+            if (error is not null)
+            {
+                failures.Add((lane[count], error));
             }
         }
     }
@@ -133,10 +130,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     private async Task PostponeAsync(TContext database, List<OutboxRecord> rows, Exception error)
     {
         // Other errors would hit each record of the topic, often after a timeout, and rounds of such records would starve the other topics.
-        var holdsTopic = error is TimeoutException or ClientException
-        {
-            Code: not (ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp),
-        };
+        var holdsTopic = error is TimeoutException || (error is ClientException failure && !LaneSender.IsRejection(failure.Code));
         var (ids, failures, reason) = (rows.ConvertAll(row => row.Id), rows[0].Failures + 1, error.Message.Shortened(Outbox.MaxErrorCharacters));
         var waitMs = (long)Math.Min(FirstRetryMs * Math.Pow(2, failures - 1), MaxRetryMs);
         var retryAtMs = database.NowMs() + waitMs;

@@ -49,7 +49,7 @@ internal sealed partial class BatchCompleter(
         {
             Fail(queue, batch, TransactionEnded());
         }
-        else if (code == ErrorCode.MessageTooLarge && batch.Records > 1)
+        else if (code == ErrorCode.MessageTooLarge && batch.Records > 1 && !batch.IsIndivisible)
         {
             queue.SendHalves(batch);
             batch.Dispose();
@@ -146,7 +146,7 @@ internal sealed partial class BatchCompleter(
         var errors = (result.RecordErrors ?? [])
             .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.Records).DistinctBy(error => error.BatchIndex)
             .ToDictionary(error => error.BatchIndex, error => ErrorOf(error.BatchIndexErrorMessage));
-        if (errors.Count > 0 && errors.Count < batch.Records)
+        if (errors.Count > 0 && errors.Count < batch.Records && !batch.IsIndivisible)
         {
             ReportFailure(batch, errors.Count, errors[errors.Keys.Min()]);
             queue.SendOthers(batch, errors);
@@ -155,7 +155,7 @@ internal sealed partial class BatchCompleter(
         }
 
         var hasOneReason = errors.Values.DistinctBy(error => error.Message).Count() == 1;
-        Fail(queue, batch, hasOneReason ? errors[0] : ErrorOf(reason: null));
+        Fail(queue, batch, hasOneReason ? errors.Values.First() : ErrorOf(reason: null));
     }
 
     private void Fail(PartitionQueue queue, ProducerBatch batch, ClientException reason)

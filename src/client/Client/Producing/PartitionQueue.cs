@@ -105,6 +105,30 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
+    /// <summary>Adds all records to the same batch, which is then written or failed as a whole.</summary>
+    /// <returns>The place of the last record.</returns>
+    public Appended AppendRun(List<OwnedRecord> run, int bytes)
+    {
+        lock (_lock)
+        {
+            if (_open is { } open && !HasCapacity(open, bytes, run.Count))
+            {
+                _full.Enqueue(open);
+                _open = null;
+            }
+
+            _open ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(bytes, _lastBytes));
+            _open.IsIndivisible = true;
+            short index = 0;
+            foreach (var record in run)
+            {
+                index = _open.Add(record.Use());
+            }
+
+            return new Appended(_open, index);
+        }
+    }
+
     /// <summary>A new leader ends the pause before a retry, because the failure was another broker's. Used only by the sender.</summary>
     public void SetLeader(int leader)
     {
@@ -300,8 +324,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    private bool HasCapacity(ProducerBatch batch, int bytes) =>
-        batch.UncompressedBytes + bytes <= _batchBytes && batch.Records < ProducerBatch.MaxRecords;
+    private bool HasCapacity(ProducerBatch batch, int bytes, int records = 1) =>
+        batch.UncompressedBytes + bytes <= _batchBytes && batch.Records + records <= ProducerBatch.MaxRecords;
 
     private static ProducerBatch TakeFirst(List<ProducerBatch> batches)
     {

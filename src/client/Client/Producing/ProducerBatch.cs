@@ -59,6 +59,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 
     public int Attempts { get; private set; }
 
+    /// <summary>Whether a rejection fails all its records. Otherwise the batch is split, or sent again without the rejected ones.</summary>
+    public bool IsIndivisible { get; set; }
+
     /// <summary>Whether the batch has a record whose caller does not wait for it. A flush reports the failure of such a record.</summary>
     public bool HasPosted { get; private set; }
 

@@ -55,6 +55,24 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         }
     }
 
+    /// <summary>Adds records of one key to one batch. They are not ordered with those of other calls that still wait.</summary>
+    /// <returns>The place of the last record.</returns>
+    public async Task<Appended> AppendRunAsync(List<OwnedRecord> run, CancellationToken cancellation)
+    {
+        var view = await cluster.TopicAsync(topic, cancellation, cluster.Options.Time.GetTimestamp()).ConfigureAwait(false);
+        PartitionQueue queue;
+        lock (_lock)
+        {
+            queue = _queues.GetOrAdd(ChoosePartition(run[0].Use(), view), NewQueue);
+        }
+
+        var bytes = run.Sum(record => record.Use().Bytes);
+        await memory.TakeAsync(bytes, cancellation).ConfigureAwait(false);
+        var last = queue.AppendRun(run, bytes);
+        sender.Wake(queue);
+        return last;
+    }
+
     /// <summary>Completes when the records of all earlier calls were added to batches or have failed.</summary>
     public async Task WhenAppendedAsync(CancellationToken cancellation)
     {

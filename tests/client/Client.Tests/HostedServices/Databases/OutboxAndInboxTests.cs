@@ -303,6 +303,25 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     }
 
     [Fact]
+    public async Task No_record_overtakes_one_of_its_key_that_the_broker_rejects_in_the_middle_of_a_batch()
+    {
+        await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
+        await StoreAsync(("alice", "a1"), ("alice", "a2"), ("alice", "a3"), ("alice", "a4"), ("bob", "b1"), ("bob", "b2"));
+        await using var database = Open();
+        var third = await database.Set<OutboxRecord>().OrderBy(row => row.Id).Skip(2).FirstAsync();
+        var farAhead = DateTimeOffset.UtcNow.AddYears(1).ToUnixTimeMilliseconds();
+        await database.Set<OutboxRecord>().Where(row => row.Id == third.Id)
+            .ExecuteUpdateAsync(set => set.SetProperty(row => row.TimestampMs, farAhead));
+
+        using var host = await StartInstanceAsync();
+        await WhenAsync(db => db.Set<OutboxRecord>().AnyAsync(row => row.Failures > 0), "the record is rejected");
+        await host.StopAsync();
+
+        Assert.Equal(["a1", "a2", "b1", "b2"], (await ValuesAsync()).OrderBy(value => value![0]));
+        Assert.Equal(third.Id, (await database.Set<OutboxRecord>().SingleAsync(row => row.Failures > 0)).Id);
+    }
+
+    [Fact]
     public async Task Mistakes_are_named_at_once()
     {
         await using var database = Open();

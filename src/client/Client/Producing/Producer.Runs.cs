@@ -1,0 +1,51 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>One of several records of a key that are written together.</summary>
+internal sealed record RunRecord(byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, long TimestampMs);
+
+public sealed partial class Producer
+{
+    /// <summary>Writes the first records of a key in one batch, all or none, so that none overtakes a rejected one.</summary>
+    /// <remarks>A rejection fails the whole batch, which may also hold other runs. Use a producer that sends only runs.</remarks>
+    /// <returns>How many records were written: as many as fit into a batch, and at least one.</returns>
+    /// <exception cref="ClientException">The batch has failed.</exception>
+    internal async Task<int> SendRunAsync(string topic, byte[] key, IEnumerable<RunRecord> records, CancellationToken cancellation)
+    {
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
+        var activity = StartSending(topic, ref headers);
+        var count = 0;
+        await End(activity, SendAsync()).ConfigureAwait(false);
+        return count;
+
+        async ValueTask<RecordPosition> SendAsync()
+        {
+            var run = TakeRun(key, records);
+            count = run.Count;
+            var last = await AccumulatorOf(topic, run[0].Use()).AppendRunAsync(run, cancellation).ConfigureAwait(false);
+            return await new ValueTask<RecordPosition>(last.Batch, last.Index).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private List<OwnedRecord> TakeRun(byte[] key, IEnumerable<RunRecord> records)
+    {
+        var maxBytes = Math.Min(Math.Min(_options.BatchBytes, _options.MaxRequestBytes), _options.BufferBytes);
+        long bytes = RecordBatchHeader.Size;
+        List<OwnedRecord> run = [];
+        foreach (var (value, headers, timestampMs) in records.Take(ProducerBatch.MaxRecords))
+        {
+            var traced = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
+            var record = new OutgoingRecord(key, hasKey: true, value, value is not null, traced, partition: null, timestampMs, isPosted: false);
+            bytes += record.Bytes;
+            if (run.Count > 0 && bytes > maxBytes)
+            {
+                break;
+            }
+
+            run.Add(record.Keep());
+        }
+
+        return run;
+    }
+}
