@@ -214,7 +214,6 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             return;
         }
 
-        _checkpointAt = time.GetTimestamp();
         var marks = _partitions.Select(partition => partition.Settled).Chunk(PartitionsPerMark)
             .Select((offsets, chunk) => KeyValuePair.Create(MarkOf(chunk), (string?)string.Join(',', offsets)))
             .Where(mark => topic.Marks.GetValueOrDefault(mark.Key) != mark.Value).ToDictionary();
@@ -222,5 +221,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         {
             await context.MarkAsync(topic, marks, cancellation);
         }
+
+        _checkpointAt = time.GetTimestamp();
     }
 }
