@@ -118,6 +118,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             var records = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0
                 ? await PollUntilDueAsync(stopping)
                 : await PollAsync(stopping);
+            using var watch = WatchBatch(records.Count);
             foreach (var record in records)
             {
                 // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
@@ -230,6 +231,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
         try
         {
+            using var watch = WatchWrite();
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
             var offsets = _offsets.Values.Select(
                 record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();

@@ -31,6 +31,9 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     private (IReadOnlyDictionary<string, object?> Partition, string Text)? _last;
     private long _bytes;
 
+    /// <summary>Called before a wait for a delivery. Its result is disposed after the wait.</summary>
+    public Func<IDisposable>? WatchDelivery { get; init; }
+
     /// <summary>Completes when the source wants its offsets to be stored.</summary>
     public Task WhenWanted
     {
@@ -80,6 +83,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
             Exception? failure = null;
             try
             {
+                using var watch = sent.Delivery.IsCompleted ? null : WatchDelivery?.Invoke();
                 await sent.Delivery;
             }
             catch (ClientException e)

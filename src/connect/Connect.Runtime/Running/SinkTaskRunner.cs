@@ -16,9 +16,6 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     /// <summary>How often an idle sink is called, so that it can do time-based work.</summary>
     private static readonly TimeSpan CallInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A sink that has not returned from a call for this long is shown as held up.</summary>
-    private static readonly TimeSpan LongCall = TimeSpan.FromSeconds(60);
-
     private readonly SinkTask _task;
     private readonly ConfigValues _config;
     private readonly SinkRecords _records;
@@ -154,8 +151,12 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                     throw new ConnectException($"The task could not write what it had kept: {lost.Message}", lost);
                 }
 
-                await _gaps.CountAsync(_consumer, stopping);
-                await _records.AddAsync(_batch, await CheckHistoriesAsync(records, stopping), _positions, stopping);
+                using (WatchBatch(records.Count))
+                {
+                    await _gaps.CountAsync(_consumer, stopping);
+                    await _records.AddAsync(_batch, await CheckHistoriesAsync(records, stopping), _positions, stopping);
+                }
+
                 if (!Gate.IsClosed && !stopping.IsCancellationRequested)
                 {
                     await PutAsync();
@@ -347,15 +348,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     /// <summary>Waits for a call of the plug-in, and shows in the task's status when it hangs.</summary>
     private async Task WatchAsync(Task call)
     {
-        SetFailure(FailureTracker.Hangs, "The sink has waited for its other system for a minute or more.", LongCall);
-        try
-        {
-            await call;
-        }
-        finally
-        {
-            SetFailure(FailureTracker.Hangs, null);
-        }
+        using var watch = WatchForStall(FailureTracker.Hangs, "The sink has waited for its other system for a minute or more.");
+        await call;
     }
 
     /// <summary>Carries out the seeks that the plug-in has requested.</summary>
@@ -394,7 +388,12 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             var flushing = CallAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(next), Abandoned));
             await WatchAsync(flushing);
             wanted = _histories.ToLogOffsets(await flushing);
-            await (_deadLetters?.FlushAsync(Abandoned) ?? Task.CompletedTask);
+            if (_deadLetters is not null)
+            {
+                using var watch = WatchWrite();
+                await _deadLetters.FlushAsync(Abandoned);
+            }
+
             SetFailure(FailureTracker.Commits, null);
         }
         catch (RetriableException e)

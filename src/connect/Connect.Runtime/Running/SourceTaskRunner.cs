@@ -14,7 +14,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public SourceTaskRunner(TaskSetup setup, SourceConnector connector)
-        : base(setup, connector, options => options) => _sent = new SentRecords(MayPassOver, Memory);
+        : base(setup, connector, options => options) => _sent = new SentRecords(MayPassOver, Memory) { WatchDelivery = WatchWrite };
 
     public override async ValueTask DisposeAsync()
     {
@@ -65,7 +65,9 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             await RestAsync(ending);
             ending.ThrowIfCancellationRequested();
             await ReportArrivedAsync();
-            foreach (var record in await PollAsync(ending))
+            var records = await PollAsync(ending);
+            using var watch = WatchBatch(records.Count);
+            foreach (var record in records)
             {
                 await SendAsync(record, sending.Token);
             }

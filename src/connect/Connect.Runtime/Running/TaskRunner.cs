@@ -9,6 +9,9 @@ namespace Milena.Connect.Runtime;
 /// <remarks>The plug-in's methods are called one at a time: each call returns before the next one starts.</remarks>
 internal abstract partial class TaskRunner : IJob, IPluginContext
 {
+    /// <summary>A task whose records have not moved for this long is shown as held up.</summary>
+    private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(60);
+
     private readonly CancellationTokenSource _abandoning = new();
     private readonly List<MilenaClient> _clients = [];
     private readonly TimeSpan _grace;
@@ -140,6 +143,21 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         Setup.Parts.Committed?.Invoke();
     }
 
+    /// <summary>Shows the reason in the task's status, which raises an alert, unless the result is disposed within a minute.</summary>
+    protected IDisposable WatchForStall(string subject, string reason)
+    {
+        SetFailure(subject, reason, MaxStall);
+        return new StallWatch(this, subject);
+    }
+
+    protected IDisposable WatchWrite() =>
+        WatchForStall(FailureTracker.Writes, "The brokers have not acknowledged the task's records for a minute or more.");
+
+    /// <summary>Watches the work on a batch of records.</summary>
+    /// <returns>Null for an empty batch, because an idle task is not held up.</returns>
+    protected IDisposable? WatchBatch(int records) =>
+        records == 0 ? null : WatchForStall(FailureTracker.Hangs, "The task has worked on one batch of records for a minute or more.");
+
     /// <summary>Starts the plug-in's time limit for stopping.</summary>
     protected void BeginToEnd() => _abandoning.CancelAfter(_grace);
 
@@ -164,4 +182,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} ends, and could not {What}")]
     private static partial void NotEnded(ILogger log, Exception cause, string task, string what);
+
+    private sealed class StallWatch(TaskRunner runner, string subject) : IDisposable
+    {
+        public void Dispose() => runner.SetFailure(subject, null);
+    }
 }

@@ -18,6 +18,9 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     /// <summary>The worker's subjects for what a task repeats, or waits for.</summary>
     public const string Calls = "\0calls", Records = "\0records", Reads = "\0reads", Commits = "\0commits", Hangs = "\0hangs";
 
+    /// <summary>The subject of records that the brokers have not acknowledged.</summary>
+    public const string Writes = "\0writes";
+
     private const int MaxReason = 1000;
 
     private readonly Lock _lock = new();

@@ -89,6 +89,7 @@ public static class Checks
         new FullDisks(),
         new FailedConnectors(),
         new FailedQueries(),
+        new StalledQueries(),
         new DroppedRecords(),
         new HeldUpMirrors(),
         new IncompleteMirrors(),

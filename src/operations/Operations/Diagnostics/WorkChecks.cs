@@ -47,6 +47,20 @@ internal sealed class FailedQueries : ICheck
         { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
 }
 
+/// <summary>Finds queries and views that have not failed, and make no progress with their input.</summary>
+internal sealed class StalledQueries : ICheck
+{
+    public IEnumerable<Finding> Check(Facts facts) =>
+        from query in facts.Queries.Items
+        where query.IsStalled
+        select new Finding(
+            Danger.Warning,
+            $"The query {query.Id} has records to read, and makes no progress.",
+            "It may wait for a quota, a function, its state, or with max.task.idle.ms for a record of another input. "
+                + $"To see its offsets and settings: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}")
+        { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
+}
+
 /// <summary>Without this check, connectors, queries and mirrors that cannot be looked at would seem to be healthy.</summary>
 internal sealed class SilentServices : ICheck
 {

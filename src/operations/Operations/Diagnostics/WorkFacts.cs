@@ -43,12 +43,19 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
     /// <summary>Null if it has dropped no record. The cause quotes none.</summary>
     public DropReport? Dropped { get; init; }
 
-    public static QueryFacts Of(CatalogQuery query) => new(query.Id, ConditionOf(query), query.Group) { Dropped = query.Dropped };
+    /// <summary>Whether it has records to read, and has long committed none.</summary>
+    public bool IsStalled { get; init; }
+
+    public static QueryFacts Of(CatalogQuery query) => new(query.Id, ConditionOf(query), query.Group)
+    {
+        Dropped = query.Dropped,
+        IsStalled = query.State == "STALLED",
+    };
 
     private static Condition ConditionOf(CatalogQuery query) => query.HasFailed ? Condition.Failed : query.State switch
     {
         "PAUSED" => Condition.Paused,
-        "RETRYING" => Condition.Retrying,
+        "RETRYING" or "STALLED" => Condition.Retrying,
         "UNKNOWN" => Condition.Unknown,
         _ => Condition.Running,
     };

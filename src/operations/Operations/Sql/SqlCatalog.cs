@@ -32,7 +32,7 @@ public sealed record CatalogQuery(
 {
     public bool HasFailed => State is "ERROR" or "UNRESPONSIVE";
 
-    /// <summary>Why its state is <c>RETRYING</c> or <c>UNKNOWN</c>; otherwise null.</summary>
+    /// <summary>Why its state is <c>RETRYING</c>, <c>STALLED</c> or <c>UNKNOWN</c>; otherwise null.</summary>
     public string? Reason { get; init; }
 
     /// <summary>The records that it has dropped on all nodes; null for none, and from ksqlDB.</summary>

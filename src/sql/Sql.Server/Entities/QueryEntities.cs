@@ -22,11 +22,13 @@ internal sealed record RunningQuery(
 }
 
 /// <summary>Why a query or connector whose state is RUNNING is not healthy. ksqlDB has no such member, and its clients know no other state.</summary>
-/// <param name="State">RETRYING or UNKNOWN.</param>
+/// <param name="State">RETRYING, STALLED or UNKNOWN.</param>
 /// <param name="Reason">A sentence. It names no topic, because its reader may not see all.</param>
 internal sealed record WorkHealth(string State, string Reason)
 {
     public static WorkHealth Leaderless { get; } = new("RETRYING", "A partition that the query reads or writes has no leader.");
+
+    public static WorkHealth Stalled { get; } = new("STALLED", "The query has records to read, and has committed none of them for minutes.");
 
     /// <returns>Null without a reason.</returns>
     public static WorkHealth? Unknown(string? reason) => reason is null ? null : new("UNKNOWN", reason);

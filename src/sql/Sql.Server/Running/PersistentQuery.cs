@@ -22,10 +22,16 @@ internal sealed partial class PersistentQuery(
     /// <summary>The state of an ended query is collected at once if the heap is at most so many times as large.</summary>
     private const int MaxHeapPerState = 8;
 
+    /// <summary>Longer than a failover, and than the session after which the tasks of a dead node move.</summary>
+    private static readonly TimeSpan MaxStall = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan ProgressCheckInterval = TimeSpan.FromSeconds(15);
+
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
     private readonly Retries _retries = new();
     private Task? _running;
+    private Task? _watching;
     private volatile StreamsApplication? _application;
 
     /// <summary>The memory that the last attempt had reserved when it ended.</summary>
@@ -43,20 +49,31 @@ internal sealed partial class PersistentQuery(
     /// <summary>Whether the query has failed and waits for its next attempt.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>Whether a task of the query, on any node, has records to read and has long committed none.</summary>
+    public bool IsStalled { get; private set; }
+
     /// <summary>The most recent failure; null if the query has never failed.</summary>
     public (DateTimeOffset At, string Message)? LastError { get; private set; }
 
     /// <summary>The state that this node must restore before it can continue.</summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _application?.Restoring ?? [];
 
-    public void Start() =>
+    public void Start()
+    {
         _running ??= SupervisedLoop.Restarts(Fail).WithBackoff(options.MinRetryBackoff, options.MaxRetryBackoff)
             .On(ServiceThreads.Scheduler).Start(RunAsync, _stopping.Token);
+        if (plan.Problem is null)
+        {
+            _watching ??= SupervisedLoop.Restarts((error, _) => ProgressUnknown(_logger, plan.Id, error.Message))
+                .Start(WatchProgressAsync, _stopping.Token);
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
         await (_running ?? before);
+        await (_watching ?? Task.CompletedTask);
         _stopping.Dispose();
         _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
@@ -126,6 +143,38 @@ internal sealed partial class PersistentQuery(
         }
     }
 
+    private async Task WatchProgressAsync()
+    {
+        // After a failed check nothing is known. What keeps the brokers from responding has an alert of its own.
+        IsStalled = false;
+        await Task.Delay(ProgressCheckInterval, _stopping.Token);
+        var reading = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
+        {
+            FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
+        };
+        var detector = new StallDetector(client, plan.Topology, ApplicationId, reading);
+        IReadOnlyCollection<RestoreProgress> restored = [];
+        while (true)
+        {
+            var restoring = Restoring.ToHashSet();
+            if (!restoring.IsSubsetOf(restored))
+            {
+                detector.Reset();
+            }
+
+            restored = restoring;
+            var stall = await detector.MeasureStallAsync(_stopping.Token);
+            var wasStalled = IsStalled;
+            IsStalled = stall >= MaxStall + reading.CommitInterval;
+            if (IsStalled && !wasStalled)
+            {
+                Stalled(_logger, plan.Id, stall);
+            }
+
+            await Task.Delay(ProgressCheckInterval, _stopping.Token);
+        }
+    }
+
     private void Fail(Exception error, TimeSpan pause)
     {
         var reason = error is StreamsException { IsCausedByRecord: true } ? $"{error.Message} {Fix}" : error.Message;
@@ -152,4 +201,10 @@ internal sealed partial class PersistentQuery(
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]
     private static partial void Failed(ILogger log, string query, TimeSpan pause, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has records to read, and has committed none of them for {Stall}")]
+    private static partial void Stalled(ILogger log, string query, TimeSpan stall);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "The progress of the query {Query} cannot be checked: {Reason}")]
+    private static partial void ProgressUnknown(ILogger log, string query, string reason);
 }

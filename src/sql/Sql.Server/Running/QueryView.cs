@@ -72,6 +72,7 @@ internal sealed class QueryView(
             var elsewhere = others.Failures.Where(node => node.Value.ContainsKey(query))
                 .Select(node => node.Value[query] with { ErrorMessage = $"{node.Key}: {node.Value[query].ErrorMessage}" });
             var dropped = others.Dropped.Select(node => node.GetValueOrDefault(query)).OfType<DropReport>();
+            var stall = running.IsStalled ? WorkHealth.Stalled : null;
             return new QueryStatus(
                 byNode,
                 running.ApplicationId,
@@ -79,7 +80,7 @@ internal sealed class QueryView(
                 DropReport.Sum([running.Drops.Counter.Report(), .. dropped]),
                 byNode.ContainsValue(Error)
                     ? null
-                    : WorkHealth.Unknown(findCoordinatorProblem(running.ApplicationId)) ?? _health.GetValueOrDefault(query));
+                    : WorkHealth.Unknown(findCoordinatorProblem(running.ApplicationId)) ?? _health.GetValueOrDefault(query) ?? stall);
         }
 
         return catalog().Queries.FirstOrDefault(plan => plan.Id == query) is { IsPaused: true } paused

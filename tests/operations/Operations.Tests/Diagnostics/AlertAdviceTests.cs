@@ -72,6 +72,39 @@ public sealed class AlertAdviceTests : IDisposable
     }
 
     [SkippableFact]
+    [FollowsAdvice(typeof(StalledQueries))]
+    public async Task A_query_that_makes_no_progress_is_reported_and_idle_or_paused_ones_are_not()
+    {
+        Skip.IfNot(TestProfile.IsNightly, Slow);
+        _commands.AddServices();
+        Start();
+        await using var alerts = new AlertWatch(_node.Address);
+        await _commands.SucceedAsync("""
+            sql -e "CREATE STREAM orders (k STRING KEY, n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM bills (k STRING KEY, m INT) WITH (KAFKA_TOPIC='bills', VALUE_FORMAT='JSON', PARTITIONS=1);
+            CREATE STREAM resting AS SELECT * FROM orders;
+            PAUSE ALL;
+            CREATE MATERIALIZED VIEW totals AS SELECT n, count(*) AS c FROM orders GROUP BY n;
+            CREATE MATERIALIZED VIEW sums AS SELECT c, count(*) AS d FROM totals GROUP BY c;
+            CREATE TABLE hourly AS SELECT n, count(*) AS c FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY n EMIT FINAL;
+            SET 'max.task.idle.ms'='3600000';
+            CREATE STREAM joined AS SELECT o.k, n, m FROM orders o JOIN bills b WITHIN 1 HOUR ON o.k = b.k;
+            INSERT INTO orders VALUES ('a', 1);
+            SET 'max.task.idle.ms'='0';
+            CREATE STREAM latest AS SELECT * FROM orders;"
+            """);
+
+        var finding = await alerts.RaisedAsync<StalledQueries>("a record of another input");
+        Assert.Contains("JOINED", finding.About, StringComparison.Ordinal);
+        Assert.Contains("STALLED", await _commands.SucceedAsync(NodeCommands.In(finding)), StringComparison.Ordinal);
+        var report = (await _commands.RunAsync("doctor")).Output;
+        Assert.Single(report.Split('\n'), line => line.Contains("makes no progress", StringComparison.Ordinal));
+
+        await _commands.SucceedAsync("sql -e \"INSERT INTO bills VALUES ('a', 2);\"");
+        await alerts.AllClearedAsync();
+    }
+
+    [SkippableFact]
     [FollowsAdvice(typeof(SilentTier), typeof(LeftRecords), typeof(SilentCluster))]
     public async Task Tiered_storage_is_lost_and_then_replaced()
     {

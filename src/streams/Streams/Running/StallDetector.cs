@@ -1,0 +1,131 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Finds how long tasks of an application have had records to read without committing any.</summary>
+/// <remarks>
+/// It asks only the brokers, so it sees the tasks of all instances, whatever holds them up. A task counts as a whole, because it rightly
+/// leaves one partition unread while another has earlier records. One caller at a time.
+/// </remarks>
+/// <param name="options">Those of the application, for its clock and for where it begins without a committed offset.</param>
+internal sealed class StallDetector(MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
+{
+    private static readonly ConsumerOptions Probing = new()
+    {
+        ReadCommitted = true,
+        OffsetReset = OffsetReset.Earliest,
+        MaxBatchRecords = 1,
+        MaxPartitionBytes = 32 << 10,
+        MaxWaitingBytes = 64 << 10,
+    };
+
+    /// <summary>For each partition, the last range that held only transaction markers and aborted records.</summary>
+    private readonly Dictionary<TopicPartition, Input> _emptyRanges = [];
+    private Dictionary<TaskId, TaskState> _tasks = [];
+
+    /// <summary>The offsets of a partition that a task has not committed.</summary>
+    private sealed record Input(TaskId Task, TopicPartition Partition, long Position, long End);
+
+    /// <param name="Position">The sum of the task's committed offsets.</param>
+    /// <param name="WaitingSince">The timestamp at which a record was first seen to wait there.</param>
+    private sealed record TaskState(long Position, long? WaitingSince);
+
+    /// <summary>Forgets the earlier checks. Call it after progress that commits nothing, such as restoring state.</summary>
+    public void Reset() => _tasks.Clear();
+
+    /// <returns>The longest time for which a task has stood still with input, as far as the calls have seen it.</returns>
+    /// <exception cref="ClientException">The cluster does not respond.</exception>
+    public async Task<TimeSpan> MeasureStallAsync(CancellationToken cancellation)
+    {
+        var now = options.Time.GetTimestamp();
+        var tasks = new Dictionary<TaskId, TaskState>();
+        foreach (var inputs in (await ListInputsAsync(cancellation)).GroupBy(input => input.Task))
+        {
+            var state = new TaskState(inputs.Sum(input => input.Position), WaitingSince: null);
+            if (_tasks.TryGetValue(inputs.Key, out var before) && before.Position == state.Position
+                && await HasRecordsAsync(inputs, cancellation))
+            {
+                state = state with { WaitingSince = before.WaitingSince ?? now };
+            }
+
+            tasks[inputs.Key] = state;
+        }
+
+        _tasks = tasks;
+        return options.Time.GetElapsedTime(tasks.Values.Min(task => task.WaitingSince) ?? now, now);
+    }
+
+    private async Task<List<Input>> ListInputsAsync(CancellationToken cancellation)
+    {
+        var tasks = await FindTasksAsync(cancellation);
+        var latest = tasks.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var ends = await client.Admin.ListOffsetsAsync(latest, readCommitted: true, cancellation: cancellation);
+        var committed = await client.Admin.ListGroupOffsetsAsync(applicationId, cancellation);
+        var positions = committed.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
+        if (options.FirstOffsets is not null && !tasks.Keys.All(positions.ContainsKey))
+        {
+            foreach (var (partition, offset) in await options.FirstOffsets(cancellation))
+            {
+                positions.TryAdd(partition, offset);
+            }
+        }
+
+        List<Input> inputs = [];
+        foreach (var (partition, listed) in ends.Values)
+        {
+            var end = listed.Offset ?? 0;
+            var start = options.OffsetReset == OffsetReset.Earliest ? 0 : end;
+            inputs.Add(new Input(tasks[partition], partition, positions.GetValueOrDefault(partition, start), end));
+        }
+
+        return inputs;
+    }
+
+    /// <summary>Leaves out partitions without a leader, for which a request would wait until its timeout.</summary>
+    private async Task<Dictionary<TopicPartition, TaskId>> FindTasksAsync(CancellationToken cancellation)
+    {
+        var names = topology.NamesFor(applicationId);
+        var tasks = new Dictionary<TopicPartition, TaskId>();
+        foreach (var subtopology in Subtopology.Of(topology))
+        {
+            var sources = subtopology.Sources.SelectMany(source => source.Topics).Select(names.Of).Distinct();
+            var topics = await client.Admin.DescribeTopicsAsync(sources, cancellation: cancellation);
+            foreach (var topic in topics.Values.Values)
+            {
+                foreach (var partition in topic.Partitions.Where(partition => partition.Leader is not null))
+                {
+                    tasks[new TopicPartition(topic.Name, partition.Partition)] = new TaskId(subtopology.Id, partition.Partition);
+                }
+            }
+        }
+
+        return tasks;
+    }
+
+    /// <summary>Reads the uncommitted ranges, because offsets alone do not tell records from transaction markers.</summary>
+    private async Task<bool> HasRecordsAsync(IEnumerable<Input> inputs, CancellationToken cancellation)
+    {
+        foreach (var input in inputs.Where(input => input.Position < input.End && input != _emptyRanges.GetValueOrDefault(input.Partition)))
+        {
+            await using var consumer = client.CreateConsumer<byte[], byte[]>(options: Probing);
+            var starts = await client.Admin.ListOffsetsAsync(
+                new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest }, cancellation: cancellation);
+            var position = Math.Max(input.Position, starts[input.Partition].Offset ?? 0);
+            consumer.Assign(new Dictionary<TopicPartition, long> { [input.Partition] = position });
+            while (position < input.End)
+            {
+                if ((await consumer.PollAsync(cancellation)).Count > 0)
+                {
+                    return true;
+                }
+
+                position = consumer.Position(input.Partition) ?? position;
+            }
+
+            _emptyRanges[input.Partition] = input;
+        }
+
+        return false;
+    }
+}
