@@ -66,6 +66,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private readonly SchedulePartition _partition;
     private readonly Func<ClientOptions, MilenaClient> _connect;
     private readonly ClientOptions _options;
+    private readonly MonotonicClock _retryClock;
     private readonly string _indexPath;
     private readonly Func<string?> _findObstacle;
     private readonly ILogger _logger;
@@ -103,6 +104,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             MetadataMaxAge = TimeSpan.FromSeconds(10),
         };
         _indexPath = Path.Combine(folder, $"{partition.TopicId:N}-{partition.Source.Partition}.db");
+        _retryClock = new MonotonicClock(options.Time);
         _logger = options.Logs.CreateLogger("Milena.Scheduler");
         MarkProgress();
         _running = SupervisedLoop.Restarts(RecordOutage).Start(RunAsync, _stopping.Token);
@@ -113,6 +115,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private sealed record Outage(long Since, string Reason);
 
     private long NowMs => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    private long RetryNowMs => _retryClock.Now.ToUnixTimeMilliseconds();
 
     /// <summary>Counts the schedules. It takes time in proportion to the overdue ones.</summary>
     public ScheduleStatus ReadStatus()
@@ -217,7 +221,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
                 scrubbedAt = _options.Time.GetTimestamp();
             }
 
-            var nextMs = index.NextMs();
+            var nextMs = FindNextMs(index);
             if (nextMs >= NowMs - OverdueAfterMs)
             {
                 MarkProgress();
@@ -228,10 +232,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
                 pause = Delay(ReportObstacle() is null ? await DeliverAsync(reader, delivery, stopping) : MaxWaitMs, stopping);
             }
 
-            await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(index.NextMs(), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
+            await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(FindNextMs(index), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
         }
         while (!stopping.IsCancellationRequested && !isOver());
     }
+
+    private long FindNextMs(ScheduleIndex index) => index.NextMs((long)_retryClock.WallClockLead.TotalMilliseconds);
 
     private void MarkProgress() => Interlocked.Exchange(ref _progressAt, _options.Time.GetTimestamp());
 
@@ -302,7 +308,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private List<Schedule> ReadBatch(ScheduleIndex index)
     {
         _isTurnOfRetries = !_isTurnOfRetries;
-        List<Schedule> Read(bool retries) => retries ? index.ReadRetries(NowMs, _batchRecords) : index.ReadDue(NowMs, _batchRecords);
+        List<Schedule> Read(bool retries) => retries ? index.ReadRetries(RetryNowMs, _batchRecords) : index.ReadDue(NowMs, _batchRecords);
         return Read(_isTurnOfRetries) is { Count: > 0 } schedules ? schedules : Read(!_isTurnOfRetries);
     }
 
@@ -310,7 +316,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private void Postpone(ScheduleIndex index, IReadOnlyList<(Schedule Schedule, string Reason)> rejected)
     {
         var nowMs = NowMs;
-        index.Postpone(rejected.Select(entry => (entry.Schedule, nowMs + Math.Clamp(nowMs - entry.Schedule.DueMs, MinRetryMs, MaxRetryMs))));
+        var retryNowMs = RetryNowMs;
+        index.Postpone(rejected.Select(entry => (entry.Schedule, retryNowMs + Math.Clamp(nowMs - entry.Schedule.DueMs, MinRetryMs, MaxRetryMs))));
         var (first, reason) = rejected[0];
         _rejection = $"The schedule at offset {first.Offset} was rejected. {reason}";
         Rejected(_logger, _partition.Source, rejected.Count, first.Offset, reason);

@@ -117,12 +117,13 @@ internal sealed class ScheduleIndex : IDisposable
         Read(Columns + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2", nowMs, maxCount);
 
     /// <summary>When the next schedule is due or retried; <see cref="long.MaxValue"/> if none waits.</summary>
-    public long NextMs()
+    /// <param name="retryShiftMs">Converts the times of retries to the clock of the due times.</param>
+    public long NextMs(long retryShiftMs = 0)
     {
         using var held = _lock.EnterScope();
         return Math.Min(
             _file.Number("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue,
-            _file.Number("SELECT min(retry) FROM by_time WHERE retry > 0") ?? long.MaxValue);
+            (_file.Number("SELECT min(retry) FROM by_time WHERE retry > 0") + retryShiftMs) ?? long.MaxValue);
     }
 
     /// <summary>False once the schedule was replaced or removed.</summary>

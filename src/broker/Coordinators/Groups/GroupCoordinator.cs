@@ -30,6 +30,7 @@ public sealed class GroupCoordinator : ICoordinator
     private readonly OffsetCopyHandler _copying;
     private readonly OffsetExpiry _expiry;
     private readonly GroupAdmin _admin;
+    private DateTimeOffset? _monotonicTime;
 
     /// <param name="newGuid">The source of member ids; seeded in tests.</param>
     /// <param name="cluster">The latest metadata, read at each step; without it there are no topics to assign.</param>
@@ -112,6 +113,8 @@ public sealed class GroupCoordinator : ICoordinator
             marker.CoordinatorEpoch,
             recordTime.ToUnixTimeMilliseconds(),
             marker.Type == ControlRecordType.Commit ? _offsetReplay.Commit : null);
+
+    public void SetMonotonicTime(DateTimeOffset time) => _monotonicTime = time;
 
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -251,7 +254,7 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    private Step StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(now, _cluster(), effects);
+    private Step StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, _cluster(), effects);
 
     /// <summary>
     /// Writes the marker of a transaction that has committed offsets in this partition. The offsets now take effect or are discarded.
@@ -264,7 +267,7 @@ public sealed class GroupCoordinator : ICoordinator
         {
             var marker = new EndTransactionMarker(end.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort, end.CoordinatorEpoch);
             (step.Effects.Producer, step.Effects.Marker) = (producer, marker);
-            ReplayMarker(producer, marker, step.Now);
+            ReplayMarker(producer, marker, step.WallTime);
         }
 
         step.Effects.Reply(request.ReplyTo, new WriteTxnMarkersResponse

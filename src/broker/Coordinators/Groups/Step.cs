@@ -4,10 +4,12 @@ using Milena.Metadata.Image;
 namespace Milena.Coordinators.Groups;
 
 /// <summary>One call of the coordinator: its time, the cluster as it is now, and where its effects go.</summary>
+/// <param name="Now">Monotonic, for deadlines in memory.</param>
+/// <param name="WallTime">For timestamps that are stored.</param>
 /// <param name="Cluster">The metadata image, for topics and group settings.</param>
-internal readonly record struct Step(DateTimeOffset Now, MetadataImage Cluster, CoordinatorEffects Effects)
+internal readonly record struct Step(DateTimeOffset Now, DateTimeOffset WallTime, MetadataImage Cluster, CoordinatorEffects Effects)
 {
-    public long NowMs => Now.ToUnixTimeMilliseconds();
+    public long WallTimeMs => WallTime.ToUnixTimeMilliseconds();
 }
 
 /// <summary>A request that is parked until the rebalance continues: its reply target and its version.</summary>

@@ -81,6 +81,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private static int _lastGeneration;
 
     private readonly Kind _kind;
+    private readonly MonotonicClock _clock;
     private readonly Replica _replica;
     private readonly int _leaderEpoch;
     private readonly CoordinatorDirectory _directory;
@@ -106,6 +107,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     public CoordinatorActor(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory)
     {
         _kind = kind;
+        _clock = new MonotonicClock(kind.Time);
         _replica = replica;
         _leaderEpoch = leaderEpoch;
         _directory = directory;
@@ -122,7 +124,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         Receive<LoadFailed>(OnLoadFailed);
     }
 
-    private DateTimeOffset Now => _kind.Time.GetUtcNow();
+    private DateTimeOffset WallTime => _kind.Time.GetUtcNow();
 
     /// <param name="leaderEpoch">
     /// The epoch in which this broker leads the partition. In a later epoch, the records behind the state may be gone.
@@ -218,10 +220,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             _logger.Info("{0}: the coordinator has replayed {1} records", _replica.TopicPartition, result.Records);
         }
 
-        RunStep(Now, (coordinator, now, effects) => coordinator.Loaded(now, effects));
+        RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Loaded(now, effects));
         while (_deferred.TryDequeue(out var apply))
         {
-            RunStep(Now, apply.Change);
+            RunStep(_clock.Now, apply.Change);
         }
 
         _directory.Changed.Notify();
@@ -259,7 +261,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         _pending.Expect(reply);
-        RunStep(Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), gathers: request.Request is OffsetCommitRequest);
+        var gathers = request.Request is OffsetCommitRequest;
+        RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), gathers);
     }
 
     /// <summary>
@@ -273,10 +276,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_timers.Take(due))
         {
-            // A timer of a group or member runs with at least its due time. Otherwise, after the clock was set back, it would be set again for that
-            // difference. Timers without an owner scan all state and use the clock: against any other time, recent entries would look old and be
-            // aborted or expired.
-            var now = Now;
+            // The system's timers may fire a little early, and that of a group or member would then be set again for the rest.
+            var now = _clock.Now;
             var firedAt = due.Name.Owner.Length > 0 && due.At > now ? due.At : now;
             RunStep(firedAt, (coordinator, at, effects) => coordinator.TimerFired(due.Name, at, effects));
         }
@@ -286,7 +287,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_state == State.Active)
         {
-            RunStep(Now, apply.Change);
+            RunStep(_clock.Now, apply.Change);
         }
         else
         {
@@ -295,12 +296,14 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <param name="gathers">True if the step's records are small, and may share a batch with those of other steps.</param>
-    private void RunStep(DateTimeOffset now, Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step, bool gathers = false)
+    private void RunStep(DateTimeOffset monotonicTime, Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step, bool gathers = false)
     {
         if (Invariant.Enabled) Invariant.Check(_state == State.Active);
         _effects.Clear();
-        step(_coordinator!, now, _effects);
-        _timers.Apply(_effects.Timers, now);
+        var now = WallTime;
+        _coordinator!.SetMonotonicTime(monotonicTime);
+        step(_coordinator, now, _effects);
+        _timers.Apply(_effects.Timers, monotonicTime);
         if (gathers && _effects is { Appends: true, Producer: null })
         {
             Gather(now);
@@ -326,7 +329,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         // The log must have the steps in the order in which they changed the state.
         AppendGathered();
         var step = _pending.Add(_effects);
-        Send(CoordinatorRecords.ToBatch(_effects, Now.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
+        Send(CoordinatorRecords.ToBatch(_effects, WallTime.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
     }
 
     private void Gather(DateTimeOffset now)
@@ -414,7 +417,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
         if (ended.Failure is null)
         {
-            RunStep(Now, (coordinator, now, effects) => coordinator.Returned(ended.Call, now, effects));
+            RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Returned(ended.Call, now, effects));
             return;
         }
 
@@ -453,7 +456,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             {
                 _coordinator = null;
                 _effects.Clear();
-                coordinator.Unload(Now, _effects);
+                coordinator.Unload(WallTime, _effects);
                 _pending.Respond(_effects.Replies);
             }
         }

@@ -114,6 +114,12 @@ public interface ICoordinator
     void ReplayMarker(TransactionalProducer producer, EndTransactionMarker marker, DateTimeOffset recordTime) =>
         throw new InvalidDataException("The partition holds the end of a transaction, which its coordinator never writes.");
 
+    /// <summary>Gives the time by which the next step measures sessions and timeouts. Its <c>now</c> is for stored timestamps.</summary>
+    /// <remarks>A caller whose clock is never set need not call it: <c>now</c> then serves for both.</remarks>
+    void SetMonotonicTime(DateTimeOffset time)
+    {
+    }
+
     /// <summary>All records are replayed: sets the timers that the state needs.</summary>
     void Loaded(DateTimeOffset now, CoordinatorEffects effects);
 

@@ -11,9 +11,7 @@ namespace Milena.Coordinators.Runtime;
 internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator)
 {
     /// <summary>A timer has fired. <see cref="Take"/> decides whether it is still valid.</summary>
-    /// <param name="At">
-    /// The due time, computed from the time of the step that set the timer. A clock that was set back meanwhile shows an earlier time.
-    /// </param>
+    /// <param name="At">The monotonic time at which it is due.</param>
     /// <param name="Left">What is left of a time that was too long for one timer.</param>
     public sealed record Due(TimerName Name, DateTimeOffset At, TimeSpan Left) : INoSerializationVerificationNeeded;
 

@@ -49,7 +49,10 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
 
         if (transaction.Status != TransactionStatus.Ongoing)
         {
-            (transaction.Status, transaction.StartMs, transaction.Version) = (TransactionStatus.Ongoing, step.NowMs, version);
+            transaction.Status = TransactionStatus.Ongoing;
+            transaction.Version = version;
+            transaction.StartMs = step.WallTimeMs;
+            transaction.Deadline = step.Now.AddMilliseconds(transaction.TimeoutMs);
         }
 
         transaction.Partitions.UnionWith(added);

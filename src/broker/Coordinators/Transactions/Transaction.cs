@@ -65,6 +65,9 @@ internal sealed class Transaction(string id)
     /// <summary>When the transaction began, UTC milliseconds since 1970; -1 where there was none since the producer came.</summary>
     public long StartMs { get; set; } = -1;
 
+    /// <summary>The monotonic time at which an ongoing transaction times out. It is not stored.</summary>
+    public DateTimeOffset Deadline { get; set; }
+
     public long UpdateMs { get; set; }
 
     /// <summary>The client's transaction protocol version: 2 if each transaction has its own epoch (KIP-890), otherwise 0.</summary>

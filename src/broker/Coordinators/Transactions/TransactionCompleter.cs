@@ -65,7 +65,7 @@ internal sealed class TransactionCompleter
                     return Reject(ErrorCode.InvalidTxnState);
                 }
 
-                transaction.StartMs = step.NowMs;
+                transaction.StartMs = step.WallTimeMs;
                 break;
         }
 

@@ -28,6 +28,7 @@ public sealed class TransactionCoordinator : ICoordinator
     private readonly ProducerInitiation _initiation;
     private readonly AddPartitionsHandler _adding;
     private readonly TransactionAdmin _admin;
+    private DateTimeOffset? _monotonicTime;
 
     public TransactionCoordinator(TransactionSettings settings)
     {
@@ -58,11 +59,20 @@ public sealed class TransactionCoordinator : ICoordinator
         }
     }
 
+    public void SetMonotonicTime(DateTimeOffset time) => _monotonicTime = time;
+
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = new TransactionStep(now, effects);
+        var step = StepAt(now, effects);
         effects.SetTimer(TransactionTimers.Timeouts, _settings.TimeoutCheckInterval);
         effects.SetTimer(TransactionTimers.Expiry, _settings.ExpiryCheckInterval);
+        foreach (var transaction in _transactions.Values.Where(transaction => transaction.Status == TransactionStatus.Ongoing))
+        {
+            // The start may come from a clock that was ahead.
+            var ageMs = Math.Max(0, step.WallTimeMs - transaction.StartMs);
+            transaction.Deadline = step.Now.AddMilliseconds(Math.Max(0, transaction.TimeoutMs - ageMs));
+        }
+
         foreach (var transaction in _transactions.Values.Where(transaction => transaction.IsEnding))
         {
             TransactionCompleter.RequestMarkers(transaction, step);
@@ -71,7 +81,7 @@ public sealed class TransactionCoordinator : ICoordinator
 
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = new TransactionStep(now, effects);
+        var step = StepAt(now, effects);
         switch (request.Request)
         {
             case InitProducerIdRequest initiate:
@@ -87,7 +97,7 @@ public sealed class TransactionCoordinator : ICoordinator
                         _transactions.GetValueOrDefault(end.TransactionalId), end, request.ApiVersion, request.SpareProducerId, step));
                 break;
             case ListTransactionsRequest list:
-                effects.Reply(request.ReplyTo, _admin.List(list, step.NowMs));
+                effects.Reply(request.ReplyTo, _admin.List(list, step.WallTimeMs));
                 break;
             case DescribeTransactionsRequest describe:
                 effects.Reply(request.ReplyTo, _admin.Describe(describe));
@@ -101,14 +111,14 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         var reported = (WriteMarkers)call;
         var transaction = _transactions[reported.TransactionalId];
-        TransactionCompleter.Complete(transaction, new TransactionStep(now, effects));
+        TransactionCompleter.Complete(transaction, StepAt(now, effects));
         effects.CancelTimer(TransactionTimers.WaitingOf(transaction.Id));
         HandleNext(transaction, now, effects);
     }
 
     public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = new TransactionStep(now, effects);
+        var step = StepAt(now, effects);
         if (timer == TransactionTimers.Timeouts)
         {
             AbortLate(step);
@@ -235,12 +245,14 @@ public sealed class TransactionCoordinator : ICoordinator
             _ => new InitProducerIdResponse { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch },
         });
 
+    private TransactionStep StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, effects);
+
     private void AbortLate(in TransactionStep step)
     {
-        var nowMs = step.NowMs;
+        var now = step.Now;
         var bytes = 0L;
         foreach (var transaction in _transactions.Values.Where(
-            transaction => transaction.Status == TransactionStatus.Ongoing && nowMs - transaction.StartMs >= transaction.TimeoutMs))
+            transaction => transaction.Status == TransactionStatus.Ongoing && now >= transaction.Deadline))
         {
             bytes += transaction.PartitionBytes + TransactionRecords.MaxBytesOf(transaction.Id);
             if (bytes > _settings.MaxBatchBytes)
@@ -257,7 +269,7 @@ public sealed class TransactionCoordinator : ICoordinator
 
     private void Expire(in TransactionStep step)
     {
-        var before = step.NowMs - (long)_settings.IdExpiration.TotalMilliseconds;
+        var before = step.WallTimeMs - (long)_settings.IdExpiration.TotalMilliseconds;
         var bytes = 0L;
         foreach (var transaction in _transactions.Values
             .Where(transaction => !transaction.IsEnding && transaction.Status != TransactionStatus.Ongoing && transaction.UpdateMs <= before)

@@ -3,14 +3,16 @@ using Milena.Coordinators.Runtime;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>One call of the coordinator: its time, and where its effects go.</summary>
-internal readonly record struct TransactionStep(DateTimeOffset Now, CoordinatorEffects Effects)
+/// <param name="Now">Monotonic, for deadlines in memory.</param>
+/// <param name="WallTime">For timestamps that are stored.</param>
+internal readonly record struct TransactionStep(DateTimeOffset Now, DateTimeOffset WallTime, CoordinatorEffects Effects)
 {
-    public long NowMs => Now.ToUnixTimeMilliseconds();
+    public long WallTimeMs => WallTime.ToUnixTimeMilliseconds();
 
     /// <summary>Writes down what a transactional id has become.</summary>
     public void Record(Transaction transaction)
     {
-        transaction.UpdateMs = NowMs;
+        transaction.UpdateMs = WallTimeMs;
         Effects.Append(TransactionRecords.Of(transaction));
     }
 }

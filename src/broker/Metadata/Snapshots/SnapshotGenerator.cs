@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
+using Milena.Model;
 
 namespace Milena.Metadata.Snapshots;
 
@@ -17,7 +18,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
 
     private readonly IMetadataLog _log;
     private readonly Func<MetadataImage> _current;
-    private readonly TimeProvider _time;
+    private readonly MonotonicClock _clock;
     private readonly ILogger _logger;
     private readonly SnapshotSchedule _schedule;
     private readonly ITimer _timer;
@@ -28,8 +29,11 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     /// <param name="current">The image of what is committed; asked for on any thread.</param>
     public SnapshotGenerator(IMetadataLog log, Func<MetadataImage> current, MetadataLogSettings settings, TimeProvider time, ILogger logger)
     {
-        (_log, _current, _time, _logger) = (log, current, time, logger);
-        _schedule = new SnapshotSchedule(settings.MaxBytesBetweenSnapshots, settings.MaxSnapshotInterval, time.GetUtcNow());
+        _log = log;
+        _current = current;
+        _clock = new MonotonicClock(time);
+        _logger = logger;
+        _schedule = new SnapshotSchedule(settings.MaxBytesBetweenSnapshots, settings.MaxSnapshotInterval, _clock.Now);
         _timer = time.CreateTimer(_ => Check(), null, CheckInterval, CheckInterval);
     }
 
@@ -40,7 +44,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     {
         lock (_lock)
         {
-            if (!_stopped && _writing.IsCompleted && _schedule.IsDue(_time.GetUtcNow(), _log.BytesSinceSnapshot))
+            if (!_stopped && _writing.IsCompleted && _schedule.IsDue(_clock.Now, _log.BytesSinceSnapshot))
             {
                 _writing = Task.Factory.StartNew(Write, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             }
@@ -76,7 +80,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
             _log.WriteSnapshot(image);
             lock (_lock)
             {
-                _schedule.Written(_time.GetUtcNow());
+                _schedule.Written(_clock.Now);
             }
         }
         catch (Exception e)
@@ -85,7 +89,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
             MetadataEvents.SnapshotFailed(_logger, image.Offset + 1, SnapshotSchedule.RetryAfter, e);
             lock (_lock)
             {
-                _schedule.Failed(_time.GetUtcNow());
+                _schedule.Failed(_clock.Now);
             }
         }
     }

@@ -129,7 +129,8 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         var index = replica.Log.Keys;
         lock (work.Lock)
         {
-            if (work.Merging.IsCompleted && time.GetUtcNow() >= work.MergesFrom && index.IsMergeDue) work.Merging = MergeAsync();
+            var backsOff = work.MergeFailedAt is { } failedAt && time.GetElapsedTime(failedAt) < TimeSpan.FromMinutes(1);
+            if (work.Merging.IsCompleted && !backsOff && index.IsMergeDue) work.Merging = MergeAsync();
         }
 
         async Task MergeAsync()
@@ -137,7 +138,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             var failure = await TryAsync(replica, () => _merging.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
             if (failure is null) return;
             // A merge that lacks disk space would fill the disk again and again.
-            work.MergesFrom = time.GetUtcNow() + TimeSpan.FromMinutes(1);
+            work.MergeFailedAt = time.GetTimestamp();
             ReplicationEvents.KeyIndexNotMerged(logger, replica.TopicPartition, failure);
         }
     }
@@ -167,7 +168,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         public Lock Lock { get; } = new();
         public Task<string?> Advancing { get; set; } = Task.FromResult<string?>(null);
         public Task Merging { get; set; } = Task.CompletedTask;
-        public DateTimeOffset MergesFrom { get; set; }
+        public long? MergeFailedAt { get; set; }
         public string? Failure { get; set; }
     }
 }

@@ -77,7 +77,7 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
     /// <exception cref="RetriableException">The store is unavailable.</exception>
     public async ValueTask PassTimeAsync(DateTimeOffset now, CancellationToken cancellation)
     {
-        if (_isCompleting || (_open.Count > 0 && (now >= _due || (parts.Clock.IsWallclock && now - _startedAt >= _rules.Interval))))
+        if (_isCompleting || (_open.Count > 0 && IsTimeUp(now)))
         {
             await CompleteAsync(cancellation);
         }
@@ -116,6 +116,13 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
             await parts.Context.RejectAsync(record, e, cancellation);
             return null;
         }
+    }
+
+    /// <summary>These rotations follow the wall clock. If it is set back, they end the objects instead of waiting for it.</summary>
+    private bool IsTimeUp(DateTimeOffset now)
+    {
+        var hasLeftPeriod = now >= _due || _rules.NextTime(now) < _due;
+        return hasLeftPeriod || (parts.Clock.IsWallclock && (now - _startedAt).Duration() >= _rules.Interval);
     }
 
     private bool EndsBefore(SinkRecord record, Place place, DateTimeOffset now)

@@ -16,14 +16,14 @@ public sealed class JsonWebKeys(
     private readonly Lock _gate = new();
     private volatile IReadOnlyList<JsonWebKey> _keys = [];
     private Task<bool> _reading = Task.FromResult(true);
-    private DateTimeOffset _readAt = DateTimeOffset.MinValue;
+    private long? _readAt;
 
     /// <param name="id">The token's key id; null if it has none, so that every key is a candidate.</param>
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
     public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(string? id, CancellationToken cancellation)
     {
         var known = Matching(id);
-        var age = time.GetUtcNow() - ReadAt;
+        var age = Age;
         if (known.Count > 0 && age < refresh)
         {
             return (known, null);
@@ -51,13 +51,13 @@ public sealed class JsonWebKeys(
             : ([], isRead ? "the token is signed by a key that its issuer does not have" : "the keys of the issuer cannot be read");
     }
 
-    private DateTimeOffset ReadAt
+    private TimeSpan Age
     {
         get
         {
             lock (_gate)
             {
-                return _readAt;
+                return _readAt is { } readAt ? time.GetElapsedTime(readAt) : TimeSpan.MaxValue;
             }
         }
     }
@@ -71,7 +71,7 @@ public sealed class JsonWebKeys(
         {
             if (_reading.IsCompleted && age >= pause)
             {
-                _readAt = time.GetUtcNow();
+                _readAt = time.GetTimestamp();
                 _reading = ReadAsync();
             }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using Milena.Client;
@@ -119,7 +120,7 @@ internal sealed class DemoWorld : IAsyncDisposable
     private async Task WaitForSchemaAsync(HttpClient http, string subject, CancellationToken cancellation)
     {
         var address = new Uri(_places.Registry, $"subjects/{subject}/versions/latest");
-        for (var end = DateTime.UtcNow + Timeout; DateTime.UtcNow < end; await Task.Delay(BetweenChecks, cancellation))
+        for (var waited = Stopwatch.StartNew(); waited.Elapsed < Timeout; await Task.Delay(BetweenChecks, cancellation))
         {
             using var response = await http.GetAsync(address, cancellation);
             if (response.StatusCode != HttpStatusCode.NotFound)

@@ -24,8 +24,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AlertTracker _cluster = new(settings.Hold);
-    private readonly AlertTracker _own = new(settings.Hold);
+    private readonly AlertTracker _cluster = new(settings.Hold, time);
+    private readonly AlertTracker _own = new(settings.Hold, time);
     private readonly AlertWebhook? _webhook =
         settings.Webhook is { } address ? new AlertWebhook(address, node.Cluster.ClusterId, node.Cluster.NodeId) : null;
     private Task _watching = Task.CompletedTask;
@@ -44,7 +44,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     {
         get
         {
-            _own.Enter(new Facts { QuorumLeader = quorum().HasLeaderContact ? null : -1 }, time.GetUtcNow());
+            _own.Enter(new Facts { QuorumLeader = quorum().HasLeaderContact ? null : -1 });
             return _own.Present;
         }
     }
@@ -180,7 +180,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         if (!isTeller)
         {
             // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may have to take over.
-            foreach (var alert in tracker.Unreported(time.GetUtcNow(), grace: settings.Interval * (1 + slowdown)))
+            foreach (var alert in tracker.Unreported(grace: settings.Interval * (1 + slowdown)))
             {
                 tracker.MarkReported(alert);
             }
@@ -190,7 +190,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
 
         // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next check.
         var start = time.GetTimestamp();
-        foreach (var alert in tracker.Unreported(time.GetUtcNow()).TakeWhile(_ => time.GetElapsedTime(start) < Timeout))
+        foreach (var alert in tracker.Unreported().TakeWhile(_ => time.GetElapsedTime(start) < Timeout))
         {
             try
             {

@@ -18,16 +18,22 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>Rates over a shorter interval depend too much on the moment of the survey.</summary>
     private static readonly TimeSpan ShortestRate = TimeSpan.FromSeconds(10);
 
+    /// <summary>The two clocks are not read at the same moment, so a smaller difference means nothing.</summary>
+    private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan MinCost = TimeSpan.FromMilliseconds(50);
 
     private readonly Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> _check;
     private readonly TimeProvider _time;
+    private readonly MonotonicClock _clock;
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _looking = new(1, 1);
     private readonly Queue<Total> _totals = new();
     private readonly Task _repeating = Task.CompletedTask;
     private (ClusterSnapshot Older, ClusterSnapshot Newer)? _baseline;
     private TimeSpan _cost = MinCost;
+    private long _surveyedAt;
+    private TimeSpan _wallClockLead;
     private volatile ClusterSnapshot? _latest;
     private volatile bool _isChanged;
 
@@ -39,8 +45,12 @@ public sealed class ClusterHistory : IAsyncDisposable
     }
 
     /// <summary>A history that surveys only when it is asked to.</summary>
-    internal ClusterHistory(Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> look, TimeProvider time) =>
-        (_check, _time) = (look, time);
+    internal ClusterHistory(Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> look, TimeProvider time)
+    {
+        _check = look;
+        _time = time;
+        _clock = new MonotonicClock(time);
+    }
 
     /// <summary>The last survey, however old; null while there is none.</summary>
     public ClusterSnapshot? Latest => _latest;
@@ -58,7 +68,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         await _looking.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            if (_latest is { } latest && !_isChanged && _time.GetUtcNow() - latest.At < Freshness)
+            if (_latest is { } latest && !_isChanged && _time.GetElapsedTime(_surveyedAt) < Freshness)
             {
                 return latest;
             }
@@ -73,6 +83,8 @@ public sealed class ClusterHistory : IAsyncDisposable
                 _cost = Clamp(_time.GetElapsedTime(began), MinCost, _cost * 2);
             }
 
+            _surveyedAt = _time.GetTimestamp();
+            FollowWallClock();
             return _latest = Add(survey);
         }
         finally
@@ -115,6 +127,31 @@ public sealed class ClusterHistory : IAsyncDisposable
     }
 
     private static TimeSpan Clamp(TimeSpan time, TimeSpan least, TimeSpan max) => time < least ? least : time > max ? max : time;
+
+    /// <summary>Moves the history by as much as the wall clock was set, so that rates are over the time that has really passed.</summary>
+    private void FollowWallClock()
+    {
+        var step = _clock.WallClockLead - _wallClockLead;
+        if (step.Duration() < MinClockStep)
+        {
+            return;
+        }
+
+        _wallClockLead += step;
+        ClusterSnapshot Move(ClusterSnapshot survey) => survey with { At = survey.At + step };
+        if (_latest is { } latest && _baseline is { } baseline)
+        {
+            _latest = Move(latest);
+            _baseline = (Move(baseline.Older), Move(baseline.Newer));
+        }
+
+        lock (_totals)
+        {
+            var moved = _totals.Select(total => total with { From = total.From + step, Until = total.Until + step }).ToList();
+            _totals.Clear();
+            moved.ForEach(_totals.Enqueue);
+        }
+    }
 
     private ClusterSnapshot Add(ClusterSnapshot survey)
     {

@@ -1,15 +1,25 @@
+using Milena.Model;
+
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>Something that is wrong with a cluster.</summary>
 /// <param name="Id">Stays the same while the problem lasts, and when it returns.</param>
 /// <param name="Since">When it was first seen.</param>
 /// <param name="Until">When it was first seen to be resolved; null while it lasts.</param>
-public sealed record Alert(string Id, Finding Finding, DateTimeOffset Since, DateTimeOffset? Until = null);
+public sealed record Alert(string Id, Finding Finding, DateTimeOffset Since, DateTimeOffset? Until = null)
+{
+    /// <summary><see cref="Since"/> by the tracker's monotonic clock.</summary>
+    internal DateTimeOffset BeganAt { get; init; }
+
+    /// <summary><see cref="Until"/> by the tracker's monotonic clock.</summary>
+    internal DateTimeOffset? EndedAt { get; init; }
+}
 
 /// <summary>Tracks a cluster's problems across checks, and which of them are not yet reported. No I/O; safe for several threads.</summary>
 /// <param name="hold">How long a problem must last, or stay resolved, before that is reported.</param>
-public sealed class AlertTracker(TimeSpan hold)
+public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
 {
+    private readonly MonotonicClock _clock = new(time);
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Alert> _alerts = [];
 
@@ -21,9 +31,11 @@ public sealed class AlertTracker(TimeSpan hold)
     public IReadOnlyList<Alert> Present => _present;
 
     /// <summary>Updates the alerts from the current facts.</summary>
-    public void Enter(Facts facts, DateTimeOffset now)
+    public void Enter(Facts facts)
     {
         using var held = _lock.EnterScope();
+        var wallTime = time.GetUtcNow();
+        var now = _clock.Now;
         var missing = _alerts.Keys.ToHashSet();
         foreach (var check in Checks.Health)
         {
@@ -31,7 +43,10 @@ public sealed class AlertTracker(TimeSpan hold)
             {
                 var id = $"{check.GetType().Name} {finding.About}".TrimEnd();
                 missing.Remove(id);
-                _alerts[id] = new Alert(id, finding, _alerts.TryGetValue(id, out var before) ? before.Since : finding.Since ?? now);
+                var before = _alerts.GetValueOrDefault(id);
+                var since = before?.Since ?? finding.Since ?? wallTime;
+                var age = since < wallTime ? wallTime - since : TimeSpan.Zero;
+                _alerts[id] = new Alert(id, finding, since) { BeganAt = before?.BeganAt ?? now - age };
             }
         }
 
@@ -39,7 +54,7 @@ public sealed class AlertTracker(TimeSpan hold)
         {
             if (_reported.ContainsKey(id))
             {
-                _alerts[id] = _alerts[id] with { Until = _alerts[id].Until ?? now };
+                _alerts[id] = _alerts[id] with { Until = _alerts[id].Until ?? wallTime, EndedAt = _alerts[id].EndedAt ?? now };
             }
             else
             {
@@ -53,12 +68,12 @@ public sealed class AlertTracker(TimeSpan hold)
 
     /// <summary>The alerts that have begun, become more dangerous or ended, and are not yet reported; highest danger first.</summary>
     /// <param name="grace">Added to the hold time.</param>
-    public IReadOnlyList<Alert> Unreported(DateTimeOffset now, TimeSpan grace = default)
+    public IReadOnlyList<Alert> Unreported(TimeSpan grace = default)
     {
         using var held = _lock.EnterScope();
         return
         [
-            .. _alerts.Values.Where(alert => IsUnreported(alert) && now - (alert.Until ?? alert.Since) >= hold + grace)
+            .. _alerts.Values.Where(alert => IsUnreported(alert) && _clock.Now - (alert.EndedAt ?? alert.BeganAt) >= hold + grace)
                 .OrderByDescending(alert => alert.Finding.Danger)
         ];
     }

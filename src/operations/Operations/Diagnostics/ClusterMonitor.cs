@@ -83,7 +83,7 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
             _facts = _facts with { Problem = e is OperationCanceledException ? $"it has not responded within {Timeout.TotalSeconds} s." : e.Message };
         }
 
-        tracker.Enter(_facts, time.GetUtcNow());
+        tracker.Enter(_facts);
         lock (_lock)
         {
             // The cost at most doubles, so that a single slow look, such as the first one, does not keep the next one away.

@@ -8,14 +8,14 @@ internal sealed class RecentResults(TimeProvider time)
     /// <summary>Older responses are not used, because they would show an outdated cluster until the new response arrives.</summary>
     private static readonly TimeSpan Age = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<string, (DateTimeOffset At, object Result)> _responses = new();
+    private readonly ConcurrentDictionary<string, (long At, object Result)> _responses = new();
 
     /// <param name="query">One of the console's few fixed query names; never user input.</param>
-    public void Keep(string query, object result) => _responses[query] = (time.GetUtcNow(), result);
+    public void Keep(string query, object result) => _responses[query] = (time.GetTimestamp(), result);
 
     public bool TryFind<T>(string query, out T? result)
     {
-        var isFound = _responses.TryGetValue(query, out var kept) && time.GetUtcNow() - kept.At < Age && kept.Result is T;
+        var isFound = _responses.TryGetValue(query, out var kept) && time.GetElapsedTime(kept.At) < Age && kept.Result is T;
         result = isFound ? (T)kept.Result : default;
         return isFound;
     }

@@ -23,7 +23,10 @@ internal sealed class UserClusterSession : IAsyncDisposable
         _http = new(() => new HttpClient(Clients.Handler) { Timeout = TimeSpan.FromMinutes(1) });
         var facts = new FactsReader(clients.Client, security: null, new WorkReader(() => clients.Connect, () => clients.Sql, () => Clients.Handler));
         _watch = new ClusterMonitor(
-            within => facts.ReadAsync(machine: null, within), new AlertTracker(TimeSpan.Zero), TimeSpan.FromSeconds(30), TimeProvider.System);
+            within => facts.ReadAsync(machine: null, within),
+            new AlertTracker(TimeSpan.Zero, TimeProvider.System),
+            TimeSpan.FromSeconds(30),
+            TimeProvider.System);
     }
 
     public ClusterClients Clients { get; }

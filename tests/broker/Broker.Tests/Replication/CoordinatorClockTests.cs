@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Microsoft.Extensions.Time.Testing;
 using Milena.Coordinators.Groups;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Transactions;
@@ -9,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A machine's clock was ahead, and is set right while a coordinator runs: what has begun since is not old.</summary>
+/// <summary>A machine's clock is set while a coordinator runs. That neither shortens nor lengthens a timeout.</summary>
 public sealed class CoordinatorClockTests : IAsyncLifetime
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -23,26 +22,50 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     {
         await using var cluster = TestCluster.Start();
         await RunAsync(cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
-        _clock.SetBack(TimeSpan.FromHours(1));
-        var begun = await RequestAsync<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 60_000 }, 4);
-        await RequestAsync<AddPartitionsToTxnResponse>(
-            new AddPartitionsToTxnRequest
-            {
-                Transactions =
-                [
-                    new()
-                    {
-                        TransactionalId = "t",
-                        ProducerId = begun.ProducerId,
-                        ProducerEpoch = begun.ProducerEpoch,
-                        Topics = [new() { Name = Orders.Topic, Partitions = [0] }]
-                    }
-                ],
-            },
-            3);
-        _clock.Ring();
-        var described = await RequestAsync<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
-        Assert.Equal("Ongoing", described.TransactionStates.Single().TransactionState);
+        _clock.StepWallClock(-TimeSpan.FromHours(1));
+        await BeginTransactionAsync();
+        Assert.True(await IsOngoingAfterAsync(TimeSpan.Zero));
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public async Task An_open_transaction_keeps_its_timeout(int hours)
+    {
+        await using var cluster = TestCluster.Start();
+        await RunAsync(cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
+        await BeginTransactionAsync();
+        _clock.StepWallClock(TimeSpan.FromHours(hours));
+
+        Assert.True(await IsOngoingAfterAsync(TimeSpan.FromSeconds(59)));
+        Assert.False(await IsOngoingAfterAsync(TimeSpan.FromSeconds(1)));
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public async Task A_member_keeps_its_session_timeout(int hours)
+    {
+        await using var cluster = TestCluster.Start();
+        await RunAsync(cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
+        var join = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = "g",
+            MemberId = "m",
+            RebalanceTimeoutMs = 60_000,
+            SubscribedTopicNames = [Orders.Topic],
+            TopicPartitions = [],
+        };
+        var joined = await RequestAsync<ConsumerGroupHeartbeatResponse>(join, 1);
+        _clock.Advance(TimeSpan.FromSeconds(30));
+        _clock.StepWallClock(TimeSpan.FromHours(hours));
+        await RequestAsync<ConsumerGroupHeartbeatResponse>(
+            new ConsumerGroupHeartbeatRequest { GroupId = "g", MemberId = "m", MemberEpoch = joined.MemberEpoch }, 1);
+        _clock.StepWallClock(TimeSpan.FromHours(hours));
+
+        // The session lasts 45 s from the heartbeat.
+        Assert.Equal(1, await CountMembersAfterAsync(TimeSpan.FromSeconds(15)));
+        Assert.Equal(0, await CountMembersAfterAsync(TimeSpan.FromSeconds(30)));
     }
 
     [Fact]
@@ -50,7 +73,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     {
         await using var cluster = TestCluster.Start();
         await RunAsync(cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
-        _clock.SetBack(TimeSpan.FromDays(8));
+        _clock.StepWallClock(-TimeSpan.FromDays(8));
         await RequestAsync<OffsetCommitResponse>(
             new OffsetCommitRequest
             {
@@ -68,13 +91,49 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _system.Terminate();
 
+    private async Task BeginTransactionAsync()
+    {
+        var begun = await RequestAsync<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 60_000 }, 4);
+        await RequestAsync<AddPartitionsToTxnResponse>(
+            new AddPartitionsToTxnRequest
+            {
+                Transactions =
+                [
+                    new()
+                    {
+                        TransactionalId = "t",
+                        ProducerId = begun.ProducerId,
+                        ProducerEpoch = begun.ProducerEpoch,
+                        Topics = [new() { Name = Orders.Topic, Partitions = [0] }]
+                    }
+                ],
+            },
+            3);
+    }
+
+    private async Task<bool> IsOngoingAfterAsync(TimeSpan time)
+    {
+        _clock.Advance(time);
+        _clock.Ring();
+        var described = await RequestAsync<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
+        return described.TransactionStates.Single().TransactionState == "Ongoing";
+    }
+
+    private async Task<int> CountMembersAfterAsync(TimeSpan time)
+    {
+        _clock.Advance(time);
+        _clock.Ring();
+        var described = await RequestAsync<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 0);
+        return described.Groups.Single().Members.Count;
+    }
+
     /// <summary>Runs a coordinator on broker 1, until it responds: then its timers are set.</summary>
     private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
     {
         var node = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
         var replica = node.Find(Orders)!;
-        var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock);
+        var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock) { Calls = new NoMarkers() };
         _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
         await Wait.WhenAsync(
             _directory.NextChange, async () => (await _directory.RequestAsync(Orders, request, version, "", "")).Error == ErrorCode.None);
@@ -89,13 +148,16 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
         return (TResponse)result.Response!;
     }
 
+    private sealed class NoMarkers : ICoordinatorCalls
+    {
+        public Task RunAsync(object call, int leaderEpoch, CancellationToken dropped) => Task.CompletedTask;
+    }
+
     /// <summary>Its timers go off when the test says so.</summary>
-    private sealed class AlarmClock() : FakeTimeProvider(new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero))
+    private sealed class AlarmClock() : SettableClock(new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero))
     {
         private readonly Lock _lock = new();
         private readonly List<Alarm> _alarms = [];
-
-        public void SetBack(TimeSpan time) => AdjustTime(GetUtcNow() - time);
 
         public void Ring()
         {

@@ -1,5 +1,5 @@
-using Microsoft.Extensions.Time.Testing;
 using Milena.Operations.Clusters;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Clusters;
 
@@ -7,7 +7,7 @@ public sealed class ClusterHistoryTests
 {
     private static readonly Guid Id = Guid.Parse("11111111-1111-1111-1111-111111111111");
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly SettableClock _time = new(DateTimeOffset.UnixEpoch);
     private long _end;
     private int _looks;
 
@@ -87,6 +87,24 @@ public sealed class ClusterHistoryTests
         Assert.Empty(history.LastHour());
 
         Assert.Equal(50, (await MaintainAsync(history, seconds: 2, written: 100)).RecordsPerSecond);
+        Assert.All(history.LastHour(), step => Assert.Equal(50, step.RecordsPerSecond, 9));
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public async Task Surveys_and_rates_continue_when_the_wall_clock_is_set(int days)
+    {
+        await using var history = Begin();
+        await history.SurveyAsync();
+        await MaintainAsync(history, seconds: 20, written: 1000);
+
+        _time.StepWallClock(TimeSpan.FromDays(days));
+        _time.Advance(TimeSpan.FromSeconds(20));
+        _end += 1000;
+
+        Assert.Equal(50, (await history.SurveyAsync()).RecordsPerSecond);
+        Assert.Equal(3, _looks);
         Assert.All(history.LastHour(), step => Assert.Equal(50, step.RecordsPerSecond, 9));
     }
 

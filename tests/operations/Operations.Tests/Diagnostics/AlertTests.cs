@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Groups;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
@@ -13,7 +14,26 @@ public sealed class AlertTests
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
     private static readonly Facts Healthy = new() { Brokers = [new(1), new(2)] }, Away = new() { Brokers = [new(1), new(2, IsFenced: true)] };
 
-    private readonly AlertTracker _tracker = new(hold: TimeSpan.FromSeconds(10));
+    private readonly SettableClock _clock = new(Start);
+    private readonly AlertTracker _tracker;
+
+    public AlertTests() => _tracker = new AlertTracker(hold: TimeSpan.FromSeconds(10), _clock);
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public void Are_held_equally_long_when_the_wall_clock_is_set(int hours)
+    {
+        Check(0, Away);
+        _clock.StepWallClock(TimeSpan.FromHours(hours));
+        Assert.Empty(Unreported(9));
+        Tell(10, since: 0, until: null);
+
+        Check(20, Healthy);
+        _clock.StepWallClock(TimeSpan.FromHours(hours));
+        Assert.Empty(Unreported(29));
+        Assert.Single(Unreported(30));
+    }
 
     [Fact]
     public void Are_reported_once_each_when_they_have_lasted()
@@ -135,9 +155,17 @@ public sealed class AlertTests
         static GroupFacts Group(string name, long? end) => new(null, new GroupLag(name, [new PartitionLag(new TopicPartition("orders", 0), 0, end)]));
     }
 
-    private void Check(int second, Facts facts) => _tracker.Enter(facts, Start.AddSeconds(second));
+    private void Check(int second, Facts facts)
+    {
+        _clock.AdjustTime(Start.AddSeconds(second));
+        _tracker.Enter(facts);
+    }
 
-    private IReadOnlyList<Alert> Unreported(int second) => _tracker.Unreported(Start.AddSeconds(second));
+    private IReadOnlyList<Alert> Unreported(int second)
+    {
+        _clock.AdjustTime(Start.AddSeconds(second));
+        return _tracker.Unreported();
+    }
 
     private void Tell(int second, int since, int? until)
     {

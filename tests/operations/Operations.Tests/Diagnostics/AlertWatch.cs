@@ -26,7 +26,7 @@ internal sealed class AlertWatch : IAsyncDisposable
     /// <summary>Short, because a look that fails is repeated.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(8);
 
-    private readonly AlertTracker _tracker = new(TimeSpan.Zero);
+    private readonly AlertTracker _tracker = new(TimeSpan.Zero, TimeProvider.System);
     private readonly Dictionary<string, Type> _raised = [];
     private readonly HashSet<Type> _unproven;
     private readonly MilenaClient _client;

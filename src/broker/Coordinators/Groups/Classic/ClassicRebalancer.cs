@@ -35,7 +35,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         group.PendingSyncs.Clear();
         CancelSync(group, step);
         var isInitial = group.State == GroupState.Empty;
-        group.TransitionTo(GroupState.PreparingRebalance, step.NowMs);
+        group.TransitionTo(GroupState.PreparingRebalance, step.WallTimeMs);
         if (isInitial && group.Members.All(member => member.Protocols.All(protocol => protocol.Name == StreamsAssignor)))
         {
             Complete(group, step);
@@ -263,7 +263,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
             return;
         }
 
-        group.BeginGeneration(step.NowMs);
+        group.BeginGeneration(step.WallTimeMs);
         if (group.State == GroupState.Empty)
         {
             step.Effects.Append(ClassicRecords.OfGroup(group));

@@ -73,12 +73,12 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
 
     private void JoinNewGroup(in Join join, in Step step)
     {
-        var group = new ClassicGroup(join.Request.GroupId) { StateTimestampMs = step.NowMs };
+        var group = new ClassicGroup(join.Request.GroupId) { StateTimestampMs = step.WallTimeMs };
         JoinGroup(group, join, step);
         if (group.Members.Count > 0 || group.PendingJoins.Count > 0)
         {
             groups.Set(group);
-            step.Effects.Append(ClassicRecords.OfNewGroup(group.Id, step.NowMs));
+            step.Effects.Append(ClassicRecords.OfNewGroup(group.Id, step.WallTimeMs));
         }
     }
 

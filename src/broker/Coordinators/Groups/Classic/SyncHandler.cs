@@ -111,7 +111,7 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
             return;
         }
 
-        group.TransitionTo(GroupState.Stable, step.NowMs);
+        group.TransitionTo(GroupState.Stable, step.WallTimeMs);
         step.Effects.Append(ClassicRecords.OfGroup(group));
         foreach (var member in group.Members)
         {

@@ -66,7 +66,7 @@ internal static class ConsumerChanges
             }
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.NowMs);
+        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
         group.Moved();
         step.Effects.Append(ConsumerRecords.OfAssignment(group));
     }

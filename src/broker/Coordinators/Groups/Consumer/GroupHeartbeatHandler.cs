@@ -172,7 +172,7 @@ internal sealed class GroupHeartbeatHandler(
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch && member.Epoch == group.AssignmentEpoch && member.State == MemberState.Stable
-            && step.NowMs - group.AssignedAtMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+            && Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }

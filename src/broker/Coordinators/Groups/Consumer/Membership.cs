@@ -112,7 +112,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
 
         if (group.Members.Count == 0)
         {
-            group.Emptied(step.NowMs);
+            group.Emptied(step.WallTimeMs);
         }
 
         if (members.Count > 0 && !CloseIfClassic(group, step))
@@ -142,7 +142,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     {
         foreach (var group in groups.All.OfType<ConsumerGroup>())
         {
-            group.Emptied(step.NowMs);
+            group.Emptied(step.WallTimeMs);
             foreach (var member in group.Members)
             {
                 RenewSession(group, member, step);

@@ -59,7 +59,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         }
 
         classic.ProtocolName = classic.SelectProtocol();
-        classic.Restore(GroupState.Stable, step.NowMs);
+        classic.Restore(GroupState.Stable, step.WallTimeMs);
         classic.ReadSubscriptions();
         group.Remove(step);
         groups.Set(classic);

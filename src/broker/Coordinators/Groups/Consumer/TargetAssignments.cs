@@ -59,7 +59,7 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     public GroupError? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {
         var isDue = (group.Members.Count == 1 && !isResubscribed)
-            || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+            || Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return null;

@@ -55,7 +55,7 @@ internal sealed class TopicPatterns
         var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name)).Order(StringComparer.Ordinal).ToList();
         return former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal)
             ? null
-            : new ResolvedPattern(matching, step.Cluster.Offset, step.NowMs);
+            : new ResolvedPattern(matching, step.Cluster.Offset, step.WallTimeMs);
     }
 
     public void Set(string pattern, ResolvedPattern? resolved)

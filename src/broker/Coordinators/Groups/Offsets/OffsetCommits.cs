@@ -113,8 +113,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             partition.CommittedOffset,
             partition.CommittedLeaderEpoch < 0 ? -1 : partition.CommittedLeaderEpoch,
             partition.CommittedMetadata ?? "",
-            step.NowMs,
-            ExpiryOf(request.RetentionTimeMs, step.NowMs),
+            step.WallTimeMs,
+            ExpiryOf(request.RetentionTimeMs, step.WallTimeMs),
             topic.TopicId)
         {
             SourceOffset = step.Cluster.Mirrors.Find(topic.TopicId) is null

@@ -103,7 +103,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         // The source's leader epochs mean nothing in this cluster's logs. Only records without an expiry of their own can hold the source's offset.
         var next = keepsOffset
             ? former!.Value with { SourceOffset = change.SourceOffset, ExpireTimestampMs = null, TopicId = topic.Id }
-            : new CommittedOffset(change.Offset, LeaderEpoch: -1, change.Metadata, step.NowMs, ExpireTimestampMs: null, topic.Id)
+            : new CommittedOffset(change.Offset, LeaderEpoch: -1, change.Metadata, step.WallTimeMs, ExpireTimestampMs: null, topic.Id)
             {
                 SourceOffset = change.SourceOffset,
                 IsCopied = change.IsCopied,

@@ -22,7 +22,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 
     public void ExpiryTimerFired(in Step step)
     {
-        groups.InTransactions.Expire(step.NowMs);
+        groups.InTransactions.Expire(step.WallTimeMs);
         var budget = MaxTombstonesPerStep;
         foreach (var group in groups.All.ToArray())
         {
@@ -126,7 +126,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             {
                 foreach (var (partition, committed) in partitions.ToArray())
                 {
-                    if (budget > 0 && !group.IsSubscribedTo(topic) && IsExpired(group, committed, step.NowMs))
+                    if (budget > 0 && !group.IsSubscribedTo(topic) && IsExpired(group, committed, step.WallTimeMs))
                     {
                         Remove(group.Id, topic, partition, ref budget, step);
                     }

@@ -246,7 +246,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         // Use the absolute difference: the previous coordinator's clock may have been ahead.
         var isDue = group.Members.Count == 1
-            || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+            || Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return;
@@ -261,7 +261,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             step.Effects.Append(ShareGroupRecords.OfTarget(group.Id, memberId, target));
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.NowMs);
+        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
         step.Effects.Append(ShareGroupRecords.OfAssignment(group));
     }
 
@@ -298,7 +298,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch && member.Share.Count == group.TargetOf(member.Id).Count
-            && step.NowMs - group.AssignedAtMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+            && Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }

@@ -61,7 +61,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         step.Effects.Append(StreamsRecords.OfEpoch(group.Id, group));
         if (group.Members.Count == 0)
         {
-            group.Emptied(step.NowMs);
+            group.Emptied(step.WallTimeMs);
             group.ShutdownRequestedBy = null;
         }
     }
@@ -70,7 +70,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     {
         foreach (var group in groups.All.OfType<StreamsGroup>())
         {
-            group.Emptied(step.NowMs);
+            group.Emptied(step.WallTimeMs);
             foreach (var member in group.Members)
             {
                 RenewSession(group, member, step);

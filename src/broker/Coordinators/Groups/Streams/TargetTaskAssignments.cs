@@ -36,7 +36,7 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
 
     /// <summary>What is left of the assignment interval that began with the last assignment.</summary>
     public TimeSpan RestOfInterval(StreamsGroup group, in Step step) => TimeSpan.FromMilliseconds(
-        Math.Max(0, settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds - Math.Abs(step.NowMs - group.AssignedAtMs)));
+        Math.Max(0, settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds - Math.Abs(step.WallTimeMs - group.AssignedAtMs)));
 
     /// <summary>Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.</summary>
     public GroupError? Assign(StreamsGroup group, TopicPlan plan, in Step step)
@@ -74,7 +74,7 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
             step.Effects.Append(record);
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.NowMs);
+        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
         step.Effects.Append(StreamsRecords.OfAssignment(group.Id, group));
         return null;
     }

@@ -1,22 +1,23 @@
 namespace Milena.Connectors.Files;
 
 /// <summary>What a task remembers about the files in its folder, so that it does not open unchanged files again.</summary>
+/// <remarks>Times of type long are monotonic timestamps.</remarks>
 internal sealed class FileStates
 {
     private readonly Dictionary<string, State> _states = [];
 
     /// <summary>Whether there may be something new in a file.</summary>
-    public bool MayRead(FoundFile file, DateTime now) =>
+    public bool MayRead(FoundFile file, long now) =>
         !_states.TryGetValue(file.Name, out var state) || state.Length != file.Length || state.Modified != file.Modified || now >= state.Until;
 
     /// <summary>How far this task has read the file; null if it has not begun.</summary>
     public FileOffset? PlaceOf(string name) => _states.GetValueOrDefault(name)?.Place;
 
     /// <summary>Skips the file until it changes.</summary>
-    public void Finish(FoundFile file, FileOffset? place) => _states[file.Name] = new State(file.Length, file.Modified, DateTime.MaxValue, place);
+    public void Finish(FoundFile file, FileOffset? place) => _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, place);
 
-    /// <summary>Skips the file until it changes, or until the given time.</summary>
-    public void Postpone(FoundFile file, FileOffset? place, DateTime until) =>
+    /// <summary>Skips the file until it changes, or until the given timestamp.</summary>
+    public void Postpone(FoundFile file, FileOffset? place, long until) =>
         _states[file.Name] = new State(file.Length, file.Modified, until, place);
 
     public void Forget(string name) => _states.Remove(name);
@@ -35,5 +36,5 @@ internal sealed class FileStates
     }
 
     /// <param name="Until">When to open the file again even if it has not changed.</param>
-    private sealed record State(long Length, DateTime Modified, DateTime Until, FileOffset? Place);
+    private sealed record State(long Length, DateTime Modified, long Until, FileOffset? Place);
 }

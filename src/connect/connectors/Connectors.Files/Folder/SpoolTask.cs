@@ -118,7 +118,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             var files = _folder.List();
             _states.Keep(files);
             var now = Now;
-            foreach (var file in files.Where(file => IsOld(file, now) && _states.MayRead(file, now)))
+            foreach (var file in files.Where(file => IsOld(file, now) && _states.MayRead(file, Time.GetTimestamp())))
             {
                 _found.Enqueue(file);
             }
@@ -210,7 +210,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             file?.Dispose();
             _notes.Report(found.Name, $"The file cannot be read, and is tried again: {e.Message}");
-            _states.Postpone(found, place, Now + Suspicion);
+            _states.Postpone(found, place, GetTimestampAfter(Suspicion));
         }
         catch
         {
@@ -259,7 +259,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             Close();
             _notes.Report(reading.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
-            _states.Postpone(reading.File.Found, reading.Place, Now + Suspicion);
+            _states.Postpone(reading.File.Found, reading.Place, GetTimestampAfter(Suspicion));
         }
 
         return records;
@@ -271,7 +271,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         if (reading.File.HasChanged())
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
-            _states.Postpone(file, reading.Place with { Passed = reading.File.Passed }, Now);
+            _states.Postpone(file, reading.Place with { Passed = reading.File.Passed }, Time.GetTimestamp());
         }
         else
         {
@@ -315,13 +315,15 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
     }
 
+    private long GetTimestampAfter(TimeSpan delay) => Time.GetTimestamp() + (long)(delay.TotalSeconds * Time.TimestampFrequency);
+
     private void Reject(FoundFile file, FileOffset? place, Exception cause)
     {
         var now = Now;
         if (_settings.MinimumAge != TimeSpan.Zero && (now - file.Modified).Duration() < Suspicion)
         {
             _notes.Report(file.Name, $"{cause.Message} The file is new, and is tried again.");
-            _states.Postpone(file, place, file.Modified + Suspicion);
+            _states.Postpone(file, place, GetTimestampAfter(file.Modified + Suspicion - now));
             return;
         }
 

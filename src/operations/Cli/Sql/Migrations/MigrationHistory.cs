@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Milena.Client.Sql;
 
@@ -85,9 +86,10 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
                 });
         }
 
+        var waited = Stopwatch.StartNew();
         while (await FindAsync(Current) != run)
         {
-            if (DateTimeOffset.UtcNow - now > Timeout)
+            if (waited.Elapsed > Timeout)
             {
                 throw new ShellException(
                     $"The table {project.Table} does not show within {Timeout.TotalSeconds} s that version {version} is {state}. "

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 using Milena.Operations.Oidc;
 using Milena.Security;
 using Milena.Security.Tokens;
@@ -19,6 +20,7 @@ internal sealed partial class SsoProvider
         var settings = options.Settings;
         _log = log;
         Options = options;
+        Clock = new MonotonicClock(options.Time);
         Client = new OidcClient(settings.Issuer, settings.ClientId, settings.ClientSecret);
         var keys = new JsonWebKeys(
             Client.ReadKeysAsync, failure => LogNoKeys(failure.Message), refresh: TimeSpan.FromHours(1), pause: TimeSpan.Zero, options.Time);
@@ -26,6 +28,9 @@ internal sealed partial class SsoProvider
     }
 
     public SsoOptions Options { get; }
+
+    /// <summary>Measures the lengths of all sessions.</summary>
+    public MonotonicClock Clock { get; }
 
     public OidcClient Client { get; }
 

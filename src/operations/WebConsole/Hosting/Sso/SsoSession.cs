@@ -35,7 +35,10 @@ internal sealed class SsoSession
 
     public DateTimeOffset RenewAt { get; private set; }
 
-    private DateTimeOffset Now => _provider.Options.Time.GetUtcNow();
+    private DateTimeOffset Now => _provider.Clock.Now;
+
+    /// <summary>The provider states a token's end by the wall clock.</summary>
+    private TimeSpan TokenTimeLeft => _idToken.ValidUntil - _provider.Options.Time.GetUtcNow();
 
     /// <summary>Renews the session if that is due. Requests share one renewal, because a refresh token may be valid only once.</summary>
     /// <returns>Null if the session has ended.</returns>
@@ -117,7 +120,7 @@ internal sealed class SsoSession
         lock (_gate)
         {
             var before = _grant;
-            if (isRejected || Now >= _idToken.ValidUntil || !Principal.ByName.Equals(before.User, _idToken.User))
+            if (isRejected || TokenTimeLeft <= TimeSpan.Zero || !Principal.ByName.Equals(before.User, _idToken.User))
             {
                 before.End();
             }
@@ -134,7 +137,7 @@ internal sealed class SsoSession
     /// <summary>Half of the remaining time leaves room for further attempts while the provider is down.</summary>
     private void Schedule()
     {
-        var half = Math.Max((_idToken.ValidUntil - Now).Ticks / 2, MinPause.Ticks);
+        var half = Math.Max(TokenTimeLeft.Ticks / 2, MinPause.Ticks);
         var next = Now.AddTicks(Math.Min(half, _provider.Options.Settings.RenewalInterval.Ticks));
         RenewAt = next < _endsAt ? next : _endsAt;
     }
