@@ -31,6 +31,9 @@ internal sealed class ProducerState(long producerId)
     public int CoordinatorEpoch { get; set; } = RecordBatchHeader.None;
     public long LastTimestamp { get; set; } = RecordBatchHeader.None;
 
+    /// <summary>When this process last appended a batch of the producer, on a monotonic clock; null if the state was loaded from files.</summary>
+    public TimeSpan? AppendedAt { get; set; }
+
     /// <summary>-1 when no transaction is open.</summary>
     public long TransactionFirstOffset { get; set; } = RecordBatchHeader.None;
 

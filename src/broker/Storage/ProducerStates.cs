@@ -29,6 +29,12 @@ internal readonly record struct CompletedTransaction(long ProducerId, long First
 /// <remarks>As in Kafka 4, an unknown producer may start with any sequence: UNKNOWN_PRODUCER_ID is never returned.</remarks>
 internal sealed class ProducerStates
 {
+    /// <summary>
+    /// Expiration goes by the records' timestamps, which may be old, as in a replay. Such a producer must still be fenced and deduplicated while it
+    /// writes. Kafka keeps it until its next check, at most this long.
+    /// </summary>
+    private static readonly TimeSpan MinIdleToExpire = TimeSpan.FromMinutes(10);
+
     private readonly Dictionary<long, ProducerState> _producers = [];
     private readonly Lock _lock = new();
 
@@ -101,12 +107,13 @@ internal sealed class ProducerStates
     }
 
     /// <summary>Updates the state for an appended batch.</summary>
-    public CompletedTransaction? Apply(in RecordBatchHeader header, in EndTransactionMarker? marker)
+    /// <param name="appendedAt"><inheritdoc cref="ProducerState.AppendedAt"/></param>
+    public CompletedTransaction? Apply(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         EndOffset = header.NextOffset;
         if (!header.HasProducerId) return null;
         if (header.IsControl && marker is null) return null;
-        lock (_lock) return IsForeign(header) ? TrackForeign(header, marker) : Track(header, marker);
+        lock (_lock) return IsForeign(header) ? TrackForeign(header, marker) : Track(header, marker, appendedAt);
     }
 
     public bool IsForeign(in RecordBatchHeader header) => OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
@@ -142,7 +149,7 @@ internal sealed class ProducerStates
         }
     }
 
-    private CompletedTransaction? Track(in RecordBatchHeader header, in EndTransactionMarker? marker)
+    private CompletedTransaction? Track(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         if (!_producers.TryGetValue(header.ProducerId, out var producer))
         {
@@ -150,6 +157,7 @@ internal sealed class ProducerStates
         }
         producer.MoveTo(header.ProducerEpoch);
         producer.LastTimestamp = header.MaxTimestamp;
+        producer.AppendedAt = appendedAt;
         if (marker is { } end) return Complete(producer, end, header.BaseOffset);
         producer.Add(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
         if (header.IsTransactional && !producer.InTransaction)
@@ -187,11 +195,14 @@ internal sealed class ProducerStates
     }
 
     /// <summary>Forgets producers that were silent for the expiration time and have no open transaction.</summary>
-    public void Expire(long nowMs, long expirationMs)
+    /// <param name="monotonicNow">By the clock of <see cref="ProducerState.AppendedAt"/>; not needed while a log is loaded.</param>
+    public void Expire(long nowMs, long expirationMs, TimeSpan? monotonicNow = null)
     {
+        var minIdle = TimeSpan.FromMilliseconds(Math.Min(expirationMs, MinIdleToExpire.TotalMilliseconds));
         List<long>? expired = null;
         foreach (var producer in _producers.Values)
         {
+            if (monotonicNow - producer.AppendedAt < minIdle) continue;
             if (!producer.InTransaction && nowMs - producer.LastTimestamp >= expirationMs) (expired ??= []).Add(producer.ProducerId);
         }
         if (expired is null) return;

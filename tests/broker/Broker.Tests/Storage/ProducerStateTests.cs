@@ -134,6 +134,24 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
+    public void A_producer_of_old_records_is_fenced_and_deduplicated_until_it_stops_writing()
+    {
+        static byte[] CreateOldBatch(short epoch, int sequence) => Batches.Idempotent(1, epoch, sequence, timestampMs: 1000);
+        for (var sequence = 0; sequence < 3; sequence++)
+        {
+            _fixture.Append(CreateOldBatch(epoch: 1, sequence));
+            _fixture.Time.AdvanceMs(9 * 60_000);
+            _fixture.Log.ExpireProducers();
+            Assert.Equal(ErrorCode.InvalidProducerEpoch, _fixture.Append(CreateOldBatch(epoch: 0, sequence)).Error);
+            Assert.True(_fixture.Append(CreateOldBatch(epoch: 1, sequence)).IsDuplicate);
+        }
+
+        _fixture.Time.AdvanceMs(2 * 60_000);
+        _fixture.Log.ExpireProducers();
+        Assert.Equal(0, _fixture.Log.ProducerCount);
+    }
+
+    [Fact]
     public void An_open_transaction_holds_the_last_stable_offset_until_its_end_is_committed()
     {
         _fixture.Append(Batches.Plain(4));

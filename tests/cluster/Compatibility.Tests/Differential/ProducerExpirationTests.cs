@@ -1,0 +1,20 @@
+using Milena.Support;
+
+namespace Milena.Compatibility.Tests.Differential;
+
+/// <summary>The generated records are years old. A retention check between two requests must not make a partition forget their producers.</summary>
+[Trait("Set", "Full")]
+public sealed class ProducerExpirationTests
+{
+    [SkippableTheory]
+    [InlineData(293)]
+    public void Both_fence_producers_alike_while_retention_is_checked(int seed)
+    {
+        Skip.IfNot(TestProfile.IsNightly, "it starts both brokers for one seed; PROFILE=nightly has it");
+        using var peers = new CheckingPeers();
+        var generated = new GeneratedRequests(seed);
+        peers.Compare($"seed {seed}", generated.Prepare, Enumerable.Range(0, 80).Select(_ => generated.Next()));
+    }
+
+    private sealed class CheckingPeers() : Peers(["log.retention.check.interval.ms=10"]);
+}
