@@ -22,6 +22,7 @@ internal sealed class RemotingConnection : IBrokerConnection
     private readonly ConcurrentDictionary<int, TaskCompletionSource<(byte[] Buffer, int Length)>> _pending = new();
     private readonly FrameAssembler _responses;
     private readonly IActorRef _session;
+    private readonly ResponseTimeouts _timeouts = new(TimeProvider.System);
     private BrokerVersions _versions = new([]);
     private Exception? _end;
     private int _correlationId;
@@ -130,7 +131,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         int length;
         try
         {
-            (buffer, length) = await exchange.WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            (buffer, length) = await _timeouts.WaitAsync(exchange, timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (!exchange.IsCompleted)
         {
@@ -143,7 +144,9 @@ internal sealed class RemotingConnection : IBrokerConnection
 
         try
         {
-            return new Answer<T>(Frames.Decode<T>(key, version, id, buffer.AsMemory(0, length)), buffer);
+            var response = Frames.Decode<T>(key, version, id, buffer.AsMemory(0, length));
+            _timeouts.RecordThrottleTime(response);
+            return new Answer<T>(response, buffer);
         }
         catch (InvalidDataException e)
         {

@@ -20,6 +20,7 @@ public sealed class WireConnection : IBrokerConnection
     private readonly SemaphoreSlim _sending = new(1, 1);
     private readonly Queue<Pending> _pending = new();
     private readonly Task _receiving;
+    private readonly ResponseTimeouts _timeouts = new(TimeProvider.System);
     private Exception? _end;
     private int _correlationId;
     private long _results;
@@ -173,8 +174,8 @@ public sealed class WireConnection : IBrokerConnection
         try
         {
             // The timeout covers sending too, because a broker that does not read can block the send.
-            (buffer, length) = await ExchangeAsync(key, version, request, pending, cancellation)
-                .WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            var exchange = ExchangeAsync(key, version, request, pending, cancellation);
+            (buffer, length) = await _timeouts.WaitAsync(exchange, timeout, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -185,7 +186,9 @@ public sealed class WireConnection : IBrokerConnection
 
         try
         {
-            return new Answer<T>(Frames.Decode<T>(key, version, pending.CorrelationId, buffer.AsMemory(0, length)), buffer);
+            var response = Frames.Decode<T>(key, version, pending.CorrelationId, buffer.AsMemory(0, length));
+            _timeouts.RecordThrottleTime(response);
+            return new Answer<T>(response, buffer);
         }
         catch (InvalidDataException e)
         {

@@ -1,0 +1,60 @@
+using Milena.Protocol;
+
+namespace Milena.Wire;
+
+/// <summary>Times the requests of one connection. A timeout counts only from the end of a pause that the broker has announced (KIP-219).</summary>
+/// <remarks>Otherwise a throttled client would take the broker for lost, and send its records again on a new connection. Thread-safe.</remarks>
+internal sealed class ResponseTimeouts(TimeProvider time)
+{
+    private readonly Lock _gate = new();
+    private readonly long _startedAt = time.GetTimestamp();
+    private TimeSpan? _throttledUntil;
+
+    private TimeSpan Now => time.GetElapsedTime(_startedAt);
+
+    public void RecordThrottleTime(IResponseMessage? response)
+    {
+        if (response is not IThrottledResponse { ThrottleTimeMs: > 0 } throttled)
+        {
+            return;
+        }
+
+        var end = Now + TimeSpan.FromMilliseconds(throttled.ThrottleTimeMs);
+        lock (_gate)
+        {
+            if (_throttledUntil is null || end > _throttledUntil)
+            {
+                _throttledUntil = end;
+            }
+        }
+    }
+
+    /// <exception cref="TimeoutException">The response took too long.</exception>
+    public async ValueTask<T> WaitAsync<T>(Task<T> response, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var left = timeout;
+        while (true)
+        {
+            try
+            {
+                return await response.WaitAsync(left, time, cancellationToken).ConfigureAwait(false);
+            }
+            catch (TimeoutException) when (!response.IsFaulted)
+            {
+                left = GetExtension(timeout);
+                if (left <= TimeSpan.Zero)
+                {
+                    throw;
+                }
+            }
+        }
+    }
+
+    private TimeSpan GetExtension(TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            return _throttledUntil is { } end ? end + timeout - Now : TimeSpan.Zero;
+        }
+    }
+}
