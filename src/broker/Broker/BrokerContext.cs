@@ -4,6 +4,7 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Network;
 using Milena.Replication;
 using Milena.Security.Quotas;
 using Milena.Security.Rules;
@@ -61,10 +62,23 @@ public sealed record BrokerContext(
     public MetadataImage Image => Metadata.Current;
 
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
+    /// <remarks>Kafka spreads a new client's usage over all windows but the current one, so these make the burst.</remarks>
     public ClientQuotas Quotas { get; } = new(
         () => Metadata.Current.Access.Quotas,
-        TimeSpan.FromSeconds(Settings.GetInt("quota.window.num") * (double)Settings.GetInt("quota.window.size.seconds")),
+        TimeSpan.FromSeconds(Settings.GetInt("quota.window.size.seconds")) * Math.Max(1, Settings.GetInt("quota.window.num") - 1),
+        Time)
+    {
+        Sample = TimeSpan.FromSeconds(Settings.GetInt("quota.window.size.seconds")),
+    };
+
+    /// <summary>The quotas of created and deleted partitions, which have windows of their own.</summary>
+    internal ClientQuotas MutationQuotas { get; } = new(
+        () => Metadata.Current.Access.Quotas,
+        TimeSpan.FromSeconds(Settings.GetInt("controller.quota.window.size.seconds")) * Settings.GetInt("controller.quota.window.num"),
         Time);
+
+    /// <inheritdoc cref="ClientQuotas.FindFetchAllowance"/>
+    internal int? FindFetchAllowance(RequestContext client) => Quotas.FindFetchAllowance(client.Connection.Principal, client.ClientId);
 
     /// <summary>The address at which clients of a listener reach a broker; null if the broker is unknown, fenced or lacks that listener.</summary>
     public BrokerEndPoint? EndPointOf(int brokerId, string listenerName) =>

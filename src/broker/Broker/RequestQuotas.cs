@@ -11,9 +11,15 @@ namespace Milena.Broker;
 /// A throttled client gets its response at once, with the time to wait; its connection reads no further request until then. Followers, and brokers
 /// that ask on behalf of clients, have no quota here: replication has its own limits, and a throttled client must not break up the cluster.
 /// </remarks>
-public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
+public sealed class RequestQuotas(ClientQuotas quotas)
 {
     private const int NoFollower = -1;
+
+    /// <summary>
+    /// Consumers that share a quota would all return at the same moment, and the nearest would get the records each time. A random addition to
+    /// their pauses prevents that. It costs no throughput, because the quota accrues meanwhile.
+    /// </summary>
+    private static readonly TimeSpan MaxFetchJitter = TimeSpan.FromMilliseconds(100);
 
     public ClientQuotas Quotas => quotas;
 
@@ -29,17 +35,15 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
             return await handler.HandleAsync(context, request);
         }
 
-        // The bytes of a produce request are gone once it is handled.
-        var produced = BytesOf(request);
+        // Charge before the append, so that the requests that a producer has sent ahead wait too.
+        var pause = ChargeProducer(context, request);
+        context.Connection.Throttle.Pause(context.ApiKey, pause);
         var began = Stopwatch.GetTimestamp();
         var result = handler.HandleAsync(context, request);
         var busy = Stopwatch.GetElapsedTime(began);
         var response = await result;
-        var (client, id) = (context.Connection.Principal, context.ClientId);
-        var pause = quotas.Take(QuotaKeys.RequestPercentage, client, id, 100 * busy.TotalSeconds);
-        pause = Longer(pause, produced > 0 ? quotas.Take(QuotaKeys.ProducerByteRate, client, id, produced) : TimeSpan.Zero);
-        pause = Longer(
-            pause, BytesOf(response) is > 0 and var fetched ? quotas.Take(QuotaKeys.ConsumerByteRate, client, id, fetched) : TimeSpan.Zero);
+        pause = Longer(pause, ChargeRequestTime(context, busy));
+        pause = Longer(pause, ChargeConsumer(context, response));
         if (response is IThrottledResponse throttled)
         {
             // The handler may have applied a quota of its own.
@@ -47,13 +51,39 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
             throttled.ThrottleTimeMs = (int)Math.Ceiling(pause.TotalMilliseconds);
         }
 
-        if (pause > TimeSpan.Zero)
+        context.Throttle = pause;
+        context.Connection.Throttle.Pause(context.ApiKey, pause);
+        return response;
+    }
+
+    private TimeSpan ChargeProducer(RequestContext context, IRequestMessage request)
+    {
+        var recordBytes = BytesOf(request);
+        if (recordBytes == 0)
         {
-            context.Throttle = pause;
-            context.Connection.PauseUntil(time.GetUtcNow() + pause);
+            return TimeSpan.Zero;
         }
 
-        return response;
+        return quotas.Take(QuotaKeys.ProducerByteRate, context.Connection.Principal, context.ClientId, context.RequestBytes ?? recordBytes);
+    }
+
+    private TimeSpan ChargeRequestTime(RequestContext context, TimeSpan busy)
+    {
+        var pause = quotas.Take(QuotaKeys.RequestPercentage, context.Connection.Principal, context.ClientId, 100 * busy.TotalSeconds);
+        // One stall of the broker must not cost a client its group membership (KIP-124).
+        return pause < quotas.Sample ? pause : quotas.Sample;
+    }
+
+    /// <summary>A response without records has a pause too, if the quota is what has left it empty.</summary>
+    private TimeSpan ChargeConsumer(RequestContext context, IResponseMessage? response)
+    {
+        if (BytesOf(response) is not { } bytes)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var pause = quotas.Take(QuotaKeys.ConsumerByteRate, context.Connection.Principal, context.ClientId, bytes);
+        return pause > TimeSpan.Zero ? pause + (MaxFetchJitter * Random.Shared.NextDouble()) : TimeSpan.Zero;
     }
 
     internal static bool IsOfFollower(FetchRequest fetch) => fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
@@ -76,12 +106,12 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
         _ => 0,
     };
 
-    private static long BytesOf(IResponseMessage? response) => response switch
+    private static long? BytesOf(IResponseMessage? response) => response switch
     {
         FetchResponse fetched => fetched.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
         ReadKeyResponse read => read.Records.Sum(record => (long)record.Value.Length + record.Headers.Length),
         FetchCompressedResponse compressed => compressed.RecordBytes,
         ShareFetchResponse shared => shared.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
-        _ => 0,
+        _ => null,
     };
 }

@@ -14,6 +14,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _byAddress = [];
     private readonly ChangeSignal _left = new();
+    private readonly long _startedAt = time.GetTimestamp();
     private ConnectionLimits _limits = ConnectionLimits.None;
     private IReadOnlyDictionary<string, int> _limitsByAddress = new Dictionary<string, int>();
     private int _total;
@@ -43,7 +44,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         var max = Volatile.Read(ref _limits).MaxNewPerSecond;
         lock (_gate)
         {
-            var now = time.GetUtcNow().UtcTicks;
+            var now = time.GetElapsedTime(_startedAt).Ticks;
             if (now / Second != _second)
             {
                 (_second, _newInSecond) = (now / Second, 0);

@@ -55,6 +55,9 @@ public sealed class RequestContext
     public int CorrelationId { get; }
     public string? ClientId { get; }
 
+    /// <summary>The size of the encoded request; null if it came as an object. Valid until <see cref="ReleaseBytes"/>.</summary>
+    public int? RequestBytes => _frame?.Bytes.Length;
+
     /// <summary>Decides what the client may do. Set by the dispatcher, before any handler sees the request.</summary>
     public IAuthorizer? Authorizer { get; set; }
 
@@ -117,7 +120,7 @@ public sealed class RequestContext
 public sealed class ClientConnection(string id, string listenerName, string remoteAddress, CancellationToken closed)
 {
     private int _wakeCount;
-    private long _pausedUntil;
+    private readonly TimeProvider _time = TimeProvider.System;
     private volatile Principal _principal = Principal.Anonymous;
     private volatile string _host = remoteAddress;
 
@@ -126,8 +129,16 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     public string Id { get; } = id;
     public string ListenerName { get; } = listenerName;
 
-    /// <summary>The clock for the timestamps of its requests.</summary>
-    public TimeProvider Time { get; init; } = TimeProvider.System;
+    /// <summary>The clock for the timestamps of its requests, and for its pauses.</summary>
+    public TimeProvider Time
+    {
+        get => _time;
+        init
+        {
+            _time = value;
+            Throttle = new ConnectionThrottle(value);
+        }
+    }
 
     /// <summary>The client's address without its port, as Kafka shows it in group descriptions.</summary>
     public string RemoteAddress { get; } = remoteAddress;
@@ -162,16 +173,13 @@ public sealed class ClientConnection(string id, string listenerName, string remo
 
     public string SoftwareVersion { get; set; } = "unknown";
 
-    /// <summary>The time, in UTC ticks, until which the client is throttled for exceeding a quota. No request starts before it.</summary>
-    public long PausedUntil => Volatile.Read(ref _pausedUntil);
+    /// <summary>The pauses that quotas have imposed on this connection.</summary>
+    public ConnectionThrottle Throttle { get; private init; } = new(TimeProvider.System);
 
     /// <summary>
     /// Counts the requests other than fetches. Responses are sent in order, so a fetch that waits for records must stop waiting when this grows.
     /// </summary>
     public int WakeCount => Volatile.Read(ref _wakeCount);
-
-    /// <summary>Starts no further request before that time, even if the client ignores the throttle time in its response.</summary>
-    public void PauseUntil(DateTimeOffset end) => Volatile.Write(ref _pausedUntil, Math.Max(PausedUntil, end.UtcTicks));
 
     /// <summary>
     /// Calls <paramref name="wake"/> whenever <see cref="WakeCount"/> grows, until the result is disposed. The callback must be quick.

@@ -119,9 +119,12 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Delays a request while its client is throttled for exceeding a quota.</summary>
     private async ValueTask WhilePausedAsync()
     {
-        if (_client.PausedUntil - _time.GetUtcNow().UtcTicks is > 0 and var left)
+        var left = _client.Throttle.GetTimeLeft();
+        while (left > TimeSpan.Zero && !_ending.Task.IsCompleted)
         {
-            await _ending.Task.WaitAsync(TimeSpan.FromTicks(left), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _ending.Task.WaitAsync(left, _time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            left = _client.Throttle.GetTimeLeft();
             // The pause is reported as throttle time, not as time in the queue.
             _receivedAt = RecordActivity();
         }
@@ -195,6 +198,12 @@ internal sealed class KafkaConnection : IDisposable
                 return null;
             }
 
+            if (_client.Throttle.WasPaused)
+            {
+                // Wait before the request takes memory that other clients need.
+                await WhilePausedAsync();
+            }
+
             var waitsForMemory = !_settings.IsForBrokers && RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
             await _connectionBudget.AcquireAsync(size);
             var frame = new RequestFrame(size, _connectionBudget, _processBudget, waitsForMemory, isTrusted: unknown is null);
@@ -223,13 +232,14 @@ internal sealed class KafkaConnection : IDisposable
                     _client.WakeUp();
                 }
 
-                if (_client.PausedUntil > 0)
+                await _order.StartAsync(context.ApiKey);
+                if (_client.Throttle.WasPaused)
                 {
+                    // An earlier request may have exceeded a quota while this one waited for its turn.
                     await WhilePausedAsync();
                 }
 
                 context.ReceivedAt = _receivedAt;
-                await _order.StartAsync(context.ApiKey);
                 // Count the request before it starts, or the connection could be closed as idle meanwhile.
                 Interlocked.Increment(ref _inFlight);
                 var response = request is null

@@ -17,6 +17,7 @@ internal sealed class RequestSession
     private readonly ClientConnection _client;
     private readonly OutgoingPieces _responses;
     private readonly RequestReader _requests;
+    private readonly ThrottledRequests<(RequestContext Context, IRequestMessage? Request)> _throttled;
     private readonly ByteBudget _memory;
     private readonly SemaphoreSlim _places;
     private readonly CancellationTokenSource _closed = new();
@@ -31,6 +32,7 @@ internal sealed class RequestSession
         (_services, _responses) = (services, responses);
         _client = new ClientConnection(id, services.ListenerName, remoteAddress, _closed.Token);
         _requests = new RequestReader(requests.ReceiveAsync, RecordActivity);
+        _throttled = new(_client, call => _ = RespondAsync(call.Context, call.Request));
         _memory = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
         _places = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }
@@ -104,8 +106,8 @@ internal sealed class RequestSession
                 }
 
                 started = true;
-                // The handler runs up to its first incomplete await before the next request is read.
-                _ = RespondAsync(context, request);
+                // Unless the client is throttled, the handler runs up to its first incomplete await before the next request is read.
+                _throttled.StartWhenAllowed(context.ApiKey, (context, request));
             }
             finally
             {

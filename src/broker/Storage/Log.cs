@@ -312,6 +312,17 @@ public sealed partial class Log : IDisposable
     public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
         _reader.Read(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, out info);
 
+    /// <summary>Like <see cref="Read"/>, but leaves out a last batch that does not fit.</summary>
+    /// <param name="maxRecords">The read ends with the batch that reaches this number of records; null for no such limit.</param>
+    public LogSlice? ReadWholeBatches(
+        long offset, long maxOffsetExclusive, int maxBytes, long? maxRecords, bool atLeastOneBatch, out LogReadInfo info) =>
+        _reader.ReadWholeBatches(offset, maxOffsetExclusive, maxBytes, maxRecords, atLeastOneBatch, out info);
+
+    /// <summary>Finds how much <see cref="Read"/> could return, without reading or checking records. Lock-free and thread-safe.</summary>
+    /// <param name="previous">The caller's last result, from which the search continues if it still applies.</param>
+    /// <returns>Null if waiting would not add to the read: it ends at a segment's end, or fails.</returns>
+    public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous) => _reader.Measure(offset, maxOffsetExclusive, previous);
+
     /// <summary>Bytes between two offsets, counted up to <paramref name="limit"/>. The records are not read.</summary>
     public long BytesBetween(long offset, long maxOffsetExclusive, long limit = long.MaxValue) =>
         _reader.BytesBetween(offset, maxOffsetExclusive, limit);

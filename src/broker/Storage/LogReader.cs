@@ -12,8 +12,41 @@ internal sealed class LogReader(
     /// <summary>A slice keeps a buffer up to this size, so that the checked bytes are not read again.</summary>
     private const int MaxKeptBytes = 1 << 16;
 
+    /// <summary>The read-ahead of a read that ends after a number of records, mostly far below its limit of bytes.</summary>
+    private const int CountedBufferBytes = 1 << 15;
+
     /// <inheritdoc cref="Log.Read"/>
-    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
+    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
+        Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch), out info);
+
+    /// <inheritdoc cref="Log.ReadWholeBatches"/>
+    public LogSlice? ReadWholeBatches(
+        long offset, long maxOffsetExclusive, int maxBytes, long? maxRecords, bool atLeastOneBatch, out LogReadInfo info) =>
+        Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, MayCutLastBatch: false, maxRecords), out info);
+
+    /// <inheritdoc cref="Log.Measure"/>
+    public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous)
+    {
+        if (folder.IsClosed || folder.Failure is not null || offset < offsets.Start) return null;
+        var all = segments.All;
+        var bounds = segments.BoundsOf(all, LogSegments.Floor(all, offset));
+        if (maxOffsetExclusive > bounds.EndOffset || bounds.Segment.IsDamagedAt(offset) || !bounds.Segment.TryAcquire()) return null;
+        try
+        {
+            return LogExtent.Measure(bounds, offset, maxOffsetExclusive, previous);
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            if (folder.IsClosed) return null;
+            throw folder.Fail(error);
+        }
+        finally
+        {
+            segments.Release(bounds.Segment);
+        }
+    }
+
+    private LogSlice? Read(in ReadRange range, out LogReadInfo info)
     {
         info = default;
         LogSlice? slice = null;
@@ -23,7 +56,7 @@ internal sealed class LogReader(
             evictor.OnRead();
             try
             {
-                slice = ReadUnguarded(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch), out info);
+                slice = ReadUnguarded(range, out info);
             }
             catch (Exception error) when (error.IsDiskError())
             {
@@ -34,7 +67,7 @@ internal sealed class LogReader(
         // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
         if (slice is null && folder.IsClosed)
         {
-            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(offset, -1, -1), 0, offsets.Start, offsets.End);
+            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(range.Offset, -1, -1), 0, offsets.Start, offsets.End);
         }
         return slice;
     }
@@ -159,7 +192,8 @@ internal sealed class LogReader(
             info = info with { Error = ErrorCode.CorruptMessage };
             return null;
         }
-        using var reader = new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, MaxBufferBytes));
+        var maxBufferBytes = range.MaxRecords is null ? MaxBufferBytes : CountedBufferBytes;
+        using var reader = new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
         var positions = segment.ReadPositions;
         var isResumed = positions.Find(offset) is { } position && reader.TryResume(offset, position, range.AtLeastOneBatch);
         var isIndexRight = isResumed || reader.Seek(offset);
@@ -196,11 +230,18 @@ internal sealed class LogReader(
     private int LengthOfSlice(BatchReader reader, in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
         var start = reader.Position;
+        var recordsLeft = range.MaxRecords ?? long.MaxValue;
         while (reader.NextOffset < range.MaxOffset)
         {
+            // The first batch may begin before the offset.
+            if (!reader.Header.IsControl) recordsLeft -= Math.Min(reader.Header.RecordCount, reader.NextOffset - range.Offset);
+            if (recordsLeft <= 0) break;
             if (reader.TryPeek(out var next) && next.BaseOffset >= range.MaxOffset && next.BaseOffset < bounds.EndOffset) break;
             if (reader.TryPeek(out next) && (long)reader.Next - start + next.SizeInBytes > range.MaxBytes)
+            {
+                if (!range.MayCutLastBatch) break;
                 return Math.Max(range.MaxBytes, reader.Next - start);
+            }
             if (!reader.MoveNext()) break;
         }
         if (reader.Fault is not null)
@@ -212,5 +253,6 @@ internal sealed class LogReader(
     }
 
     /// <param name="MaxOffset">Exclusive.</param>
-    private readonly record struct ReadRange(long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch);
+    private readonly record struct ReadRange(
+        long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch, bool MayCutLastBatch = true, long? MaxRecords = null);
 }

@@ -39,15 +39,11 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
 
         var limits = LimitsOf(context, request, follower, plan);
         IFetchScope scope = plan.Ready is { } ready ? new ChangedPartitions(ready) : new NamedPartitions(plan.Partitions, _reader, limits);
+        var hasPartitions = plan.Ready is not null || plan.Partitions.Count > 0;
+        var maxWait = hasPartitions ? TimeSpan.FromMilliseconds(request.MaxWaitMs) : TimeSpan.Zero;
         scope.BeginRead();
-        var result = _reader.Read(scope.Partitions, limits, isFirstRead: true);
-
-        var maxWait = TimeSpan.FromMilliseconds(request.MaxWaitMs);
-        var mayWait = maxWait > TimeSpan.Zero && (plan.Ready is not null || plan.Partitions.Count > 0);
-        var wait = mayWait ? NextWait(plan, result, IsSatisfied(plan, limits, result), maxWait) : default;
-        if (wait.Time > TimeSpan.Zero)
+        if (ReadIfDue(plan, ApplyQuota(limits), scope, new Attempt(maxWait, IsFirst: true, IsHurried: false), out _) is not { } result)
         {
-            result.Dispose();
             return WaitAsync(plan, limits, scope, maxWait);
         }
 
@@ -77,19 +73,67 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         };
     }
 
+    /// <summary>Called before each read, because other consumers may use a shared quota while this one waits.</summary>
+    private FetchLimits ApplyQuota(in FetchLimits limits)
+    {
+        if (limits.Follower is not null || broker.FindFetchAllowance(limits.Client) is not { } allowance)
+        {
+            return limits;
+        }
+
+        if (allowance > 0 && allowance >= limits.MaxBytes)
+        {
+            return limits;
+        }
+
+        return limits with { MinBytes = Math.Min(limits.MinBytes, allowance), MaxBytes = allowance, IsLimitedByQuota = true };
+    }
+
+    /// <summary>Reads the records only if they will be sent. A fetch that may wait although it has records measures them first.</summary>
+    /// <returns>Null if the fetch must wait.</returns>
+    private FetchReadResult? ReadIfDue(in FetchPlan plan, in FetchLimits limits, IFetchScope scope, Attempt attempt, out Wait wait)
+    {
+        wait = default;
+        if (attempt.Remaining <= TimeSpan.Zero || limits.IsOverQuota)
+        {
+            return _reader.Read(scope.Partitions, limits, attempt.IsFirst);
+        }
+
+        var mayWaitWithRecords = limits.MinBytes > 1 || plan.Ready is { Gathering.WouldPause: true };
+        var result = _reader.Read(scope.Partitions, limits with { OnlyMeasures = mayWaitWithRecords }, attempt.IsFirst);
+        wait = NextWait(plan, limits, result, attempt);
+        if (wait.IsOver && result.HasUnreadRecords)
+        {
+            result.Dispose();
+            result = _reader.Read(scope.Partitions, limits, isFirstRead: false);
+            if (result.Bytes == 0)
+            {
+                // The offsets may be a gap that compaction has left. An empty response would make the client ask again at once.
+                wait = NextWait(plan, limits, result, attempt);
+            }
+        }
+
+        if (wait.IsOver)
+        {
+            return result;
+        }
+
+        result.Dispose();
+        return null;
+    }
+
     /// <summary>Whether the result has enough bytes, or something that makes waiting for more useless.</summary>
     private static bool IsSatisfied(in FetchPlan plan, in FetchLimits limits, FetchReadResult result) =>
         result.Bytes + result.WithheldBytes >= limits.MinBytes || result.HasErrors || result.HasPreferredReplica || result.HasTiered
         || result.HasLaterSegment || (result.HasNewOffsets && plan.SessionId != 0);
 
-    /// <summary>How long a fetch waits before it reads again, and whether a change ends that wait. Zero or less means: respond now.</summary>
-    /// <param name="isDue">True if the fetch waits only for its session's gathering pause.</param>
-    /// <param name="remaining">What is left of the time that the client allows.</param>
-    private static (TimeSpan Time, bool EndsOnChange) NextWait(in FetchPlan plan, FetchReadResult result, bool isDue, TimeSpan remaining)
+    private static Wait NextWait(in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
     {
-        var time = remaining;
+        var time = attempt.Remaining;
         var endsOnChange = true;
-        if (isDue)
+        // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries its fetches thousands of
+        // times.
+        if (attempt.IsHurried || IsSatisfied(plan, limits, result))
         {
             time = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
         }
@@ -100,7 +144,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             time = result.ThrottleTime;
         }
 
-        return (time < remaining ? time : remaining, endsOnChange);
+        return new Wait(time < attempt.Remaining ? time : attempt.Remaining, endsOnChange);
     }
 
     private async ValueTask<IResponseMessage?> WaitAsync(FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
@@ -114,17 +158,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         while (true)
         {
             scope.BeginRead();
-            var result = _reader.Read(scope.Partitions, limits, isFirstRead: false);
-            // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries its fetches thousands of
-            // times.
-            var isDue = connection.WakeCount != hurriesBefore || IsSatisfied(plan, limits, result);
-            var wait = NextWait(plan, result, isDue, maxWait - broker.Time.GetElapsedTime(started));
-            if (wait.Time <= TimeSpan.Zero || connection.Closed.IsCancellationRequested)
+            var remaining = connection.Closed.IsCancellationRequested ? TimeSpan.Zero : maxWait - broker.Time.GetElapsedTime(started);
+            var attempt = new Attempt(remaining, IsFirst: false, IsHurried: connection.WakeCount != hurriesBefore);
+            if (ReadIfDue(plan, ApplyQuota(limits), scope, attempt, out var wait) is { } result)
             {
                 return Respond(plan, limits, result);
             }
 
-            result.Dispose();
             var woken = wait.EndsOnChange
                 ? scope.Changed.WaitAsync(wait.Time, broker.Time, connection.Closed)
                 : Task.Delay(wait.Time, broker.Time, connection.Closed);
@@ -196,5 +236,16 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             response.NodeEndpoints.Add(
                 new() { NodeId = leader, Host = endPoint.Host, Port = endPoint.Port, Rack = broker.Image.Brokers[leader].Rack });
         }
+    }
+
+    /// <summary>One try to serve a fetch.</summary>
+    /// <param name="Remaining">What is left of the time that the client allows.</param>
+    /// <param name="IsHurried">A later request of the connection waits for this fetch.</param>
+    private readonly record struct Attempt(TimeSpan Remaining, bool IsFirst, bool IsHurried);
+
+    /// <summary>How long a fetch waits before its next attempt, and whether a change of its partitions ends that wait.</summary>
+    private readonly record struct Wait(TimeSpan Time, bool EndsOnChange)
+    {
+        public bool IsOver => Time <= TimeSpan.Zero;
     }
 }

@@ -34,6 +34,15 @@ public readonly record struct FetchLimits(RequestContext Client, int MinBytes, i
 
     /// <summary>The rack of a consumer that wants to be redirected to a replica in that rack; otherwise null.</summary>
     public string? Rack { get; init; }
+
+    /// <summary>The records of local logs are measured, not read.</summary>
+    internal bool OnlyMeasures { get; init; }
+
+    /// <summary>The consumer's quota has lowered <see cref="MaxBytes"/>. It then gets no cut batch, for which it would pay twice.</summary>
+    internal bool IsLimitedByQuota { get; init; }
+
+    /// <summary>The consumer has used up its quota, and gets no records.</summary>
+    internal bool IsOverQuota => IsLimitedByQuota && MaxBytes == 0;
 }
 
 /// <summary>A broker that fetches as a follower.</summary>

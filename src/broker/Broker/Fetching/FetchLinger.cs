@@ -29,6 +29,9 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     private int _uselessPauses;
     private int _pausesToSkip;
 
+    /// <summary>Whether a fetch that finds a few records now would wait for more.</summary>
+    internal bool WouldPause => _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponse) >= TimerResolution;
+
     /// <param name="found">What the fetch would get.</param>
     /// <param name="wakes">True if new data ends the wait.</param>
     /// <returns>How long the fetch should wait for more; zero to respond now.</returns>

@@ -8,7 +8,11 @@ public sealed class FetchReadResult : IDisposable
 {
     public List<(FetchPartitionState State, FetchResponse.PartitionData Data)> Partitions { get; } = [];
 
+    /// <summary>The size of the records, read or only measured.</summary>
     public long Bytes { get; set; }
+
+    /// <summary>Some records were only measured, so this result cannot be sent.</summary>
+    internal bool HasUnreadRecords { get; private set; }
 
     /// <summary>Bytes that are readable but did not fit. They count toward the fetch's minimum, because waiting would not make them fit.</summary>
     public long WithheldBytes { get; set; }
@@ -36,7 +40,8 @@ public sealed class FetchReadResult : IDisposable
     public void Add(FetchPartitionState state, FetchResponse.PartitionData data, bool isForFollower)
     {
         Partitions.Add((state, data));
-        Bytes += data.Records.Length;
+        Bytes += data.Records.Length + state.UnreadBytes;
+        HasUnreadRecords |= state.UnreadBytes > 0;
         WithheldBytes += state.WithheldBytes;
         HasLaterSegment |= state.HasLaterSegment;
         HasErrors |= data.ErrorCode != ErrorCode.None || data.DivergingEpoch.Epoch >= 0;

@@ -18,7 +18,7 @@ public sealed class FetchReader(BrokerContext broker)
         foreach (var state in partitions)
         {
             var data = new FetchResponse.PartitionData { PartitionIndex = state.Key.Partition, HighWatermark = -1, Records = Records.Empty };
-            var budget = new ReadBudget((int)Math.Min(left, state.MaxBytes), AtLeastOneBatch: result.Bytes == 0);
+            var budget = new ReadBudget((int)Math.Min(left, state.MaxBytes), AtLeastOneBatch: result.Bytes == 0 && !limits.IsOverQuota);
             try
             {
                 data.ErrorCode = ReadPartition(state, data, limits, budget, isFirstRead);

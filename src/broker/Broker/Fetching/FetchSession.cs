@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Storage;
 
 namespace Milena.Broker.Fetching;
 
@@ -47,6 +48,12 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>The bytes that the last read left out because the first batch did not fit, up to the partition's limit.</summary>
     public int WithheldBytes { get; set; }
 
+    /// <summary>The bytes that the last read measured instead of reading them; the maximum value if waiting would not add to them.</summary>
+    internal int UnreadBytes { get; set; }
+
+    /// <summary>The last measurement, from which the next one continues.</summary>
+    internal LogExtent? Extent { get; set; }
+
     /// <summary>The last read was in a segment that later readable records follow.</summary>
     public bool HasLaterSegment { get; set; }
 
@@ -75,6 +82,7 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     {
         IsSettled = IsServed = IsTiered = HasLaterSegment = IsAheadOfIsolatedBroker = false;
         WithheldBytes = 0;
+        UnreadBytes = 0;
         ThrottleTime = TimeSpan.Zero;
     }
 

@@ -147,7 +147,7 @@ internal readonly struct ReplicaReader(
             return null;
         }
 
-        data.Records = new Records(found.Records);
+        data.Records = new Records(limits.IsLimitedByQuota ? TrimCutBatch(found.Records) : found.Records);
         state.IsTiered = !found.Records.IsEmpty;
         if (limits.ReadCommitted)
         {
@@ -156,6 +156,17 @@ internal readonly struct ReplicaReader(
         }
 
         return ErrorCode.None;
+    }
+
+    private static ReadOnlyMemory<byte> TrimCutBatch(ReadOnlyMemory<byte> batches)
+    {
+        var end = 0;
+        while (RecordBatchHeader.TryRead(batches.Span[end..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - end)
+        {
+            end += header.SizeInBytes;
+        }
+
+        return batches[..end];
     }
 
     /// <summary>
@@ -208,13 +219,19 @@ internal readonly struct ReplicaReader(
             return ErrorCode.None;
         }
 
+        if (limits.OnlyMeasures)
+        {
+            state.UnreadBytes = MeasureLog(offset, end);
+            return ErrorCode.None;
+        }
+
         var log = _log;
-        var slice = log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out var info);
+        var slice = ReadSlice(log, offset, end, out var info);
         if (info.Error == ErrorCode.NotLeaderOrFollower && !ReferenceEquals(log, replica.Log))
         {
             // The replica has just moved to another log directory.
             log = replica.Log;
-            slice = log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
+            slice = ReadSlice(log, offset, end, out info);
         }
 
         if (info.Error != ErrorCode.None)
@@ -257,6 +274,24 @@ internal readonly struct ReplicaReader(
 
         Settle(end);
         return ErrorCode.None;
+    }
+
+    private LogSlice? ReadSlice(Log log, long offset, long end, out LogReadInfo info) => limits.IsLimitedByQuota
+        ? log.ReadWholeBatches(offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info)
+        : log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
+
+    /// <returns>The value for <see cref="FetchPartitionState.UnreadBytes"/>.</returns>
+    private int MeasureLog(long offset, long end)
+    {
+        var extent = _log.Measure(offset, end, state.Extent);
+        state.Extent = extent;
+        if (extent is not { Bytes: > 0 })
+        {
+            return int.MaxValue;
+        }
+
+        var maxBytes = budget.AtLeastOneBatch ? Math.Max(state.MaxBytes, extent.FirstBatchBytes) : state.MaxBytes;
+        return Math.Min(extent.Bytes, maxBytes);
     }
 
     /// <summary>

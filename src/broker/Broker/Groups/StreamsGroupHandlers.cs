@@ -86,7 +86,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             failures.Add($"This user lacks the Create permission for the internal topics {string.Join(", ", rejected.Select(topic => topic.Name))}.");
         }
 
-        if (MutationQuota.TakeExceeding(broker, context, topics, strictFrom: 0, topic => topic.NumPartitions).Rejected.Count > 0)
+        var quota = new MutationQuota(broker, context, strictFrom: 0);
+        if (quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions).Count > 0)
         {
             failures.Add(MutationQuota.Exceeded);
         }
@@ -95,6 +96,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
         {
             var request = new CreateTopicsRequest { Topics = topics, TimeoutMs = CreationTimeoutMs };
             var (response, error) = await ControllerCalls.RequestAsync(broker, request, CreationTimeoutMs);
+            response?.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
             failures.AddRange(response is null
                 ? [$"Creation failed: {error}."]
                 : response.Topics.Where(topic => topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))

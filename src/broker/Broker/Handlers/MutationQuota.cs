@@ -1,43 +1,68 @@
+using Milena.Model;
 using Milena.Network;
 using Milena.Security.Quotas;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Holds clients to their quota of created and deleted partitions (KIP-599).</summary>
-internal static class MutationQuota
+/// <summary>Charges one request to its client's quota of created and deleted partitions (KIP-599).</summary>
+/// <param name="strictFrom">
+/// The first version that can be refused. Older clients do not know the error, so they are served and throttled afterwards.
+/// </param>
+internal sealed class MutationQuota(BrokerContext broker, RequestContext context, short strictFrom)
 {
     public const string Exceeded = "The client has used up its quota of changes to partitions (controller_mutation_rate).";
 
-    /// <summary>Takes the topics out of a list for which the client has no quota left.</summary>
-    /// <param name="strictFrom">
-    /// The first version that can be refused. Older clients do not know the error, so they are served and throttled afterwards.
-    /// </param>
-    /// <returns>What was taken out, and how long the client has to pause.</returns>
-    public static (IReadOnlyList<T> Rejected, int PauseMs) TakeExceeding<T>(
-        BrokerContext broker, RequestContext context, List<T> topics, short strictFrom, Func<T, int> partitionsOf)
+    private readonly Dictionary<string, long> _charged = [];
+    private bool _mustPause;
+
+    /// <summary>Charges the topics of a list, and takes out those for which the client has no quota left.</summary>
+    /// <returns>What was taken out.</returns>
+    public List<T> TakeExceeding<T>(List<T> topics, Func<T, string> nameOf, Func<T, int> partitionsOf)
     {
-        var quotas = broker.Quotas;
-        if (!quotas.AreSet)
+        if (!broker.MutationQuotas.AreSet)
         {
-            return ([], 0);
+            return [];
         }
 
-        var (client, id) = (context.Connection.Principal, context.ClientId);
-        if (context.ApiVersion < strictFrom)
-        {
-            return ([], InMs(quotas.Take(QuotaKeys.ControllerMutationRate, client, id, topics.Sum(topic => (double)partitionsOf(topic)))));
-        }
-
-        var pause = TimeSpan.Zero;
-        var rejected = topics.FindAll(topic =>
-        {
-            var wait = quotas.TryTake(QuotaKeys.ControllerMutationRate, client, id, partitionsOf(topic));
-            pause = wait > pause ? wait : pause;
-            return wait > TimeSpan.Zero;
-        });
+        var rejected = topics.FindAll(topic => !TryCharge(nameOf(topic), partitionsOf(topic)));
         topics.RemoveAll(rejected.Contains);
-        return (rejected, InMs(pause));
+        return rejected;
     }
 
-    private static int InMs(TimeSpan pause) => (int)Math.Ceiling(pause.TotalMilliseconds);
+    /// <summary>Gives back the charge for a topic that the controller has refused. Without its response, the change may have happened.</summary>
+    public void RefundIfRefused(string topic, ErrorCode result)
+    {
+        var isRefused = result is not (ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotController);
+        if (isRefused && _charged.Remove(topic, out var partitions))
+        {
+            Charge(-partitions);
+        }
+    }
+
+    public int GetThrottleTimeMs() => _mustPause ? (int)Math.Ceiling(Charge(partitions: 0).TotalMilliseconds) : 0;
+
+    private bool TryCharge(string topic, int partitions)
+    {
+        if (partitions == 0)
+        {
+            return true;
+        }
+
+        var principal = context.Connection.Principal;
+        if (context.ApiVersion < strictFrom)
+        {
+            _mustPause = Charge(partitions) > TimeSpan.Zero;
+        }
+        else if (broker.MutationQuotas.TryTake(QuotaKeys.ControllerMutationRate, principal, context.ClientId, partitions) > TimeSpan.Zero)
+        {
+            _mustPause = true;
+            return false;
+        }
+
+        _charged[topic] = _charged.GetValueOrDefault(topic) + partitions;
+        return true;
+    }
+
+    private TimeSpan Charge(long partitions) =>
+        broker.MutationQuotas.Take(QuotaKeys.ControllerMutationRate, context.Connection.Principal, context.ClientId, partitions);
 }

@@ -24,11 +24,11 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreateTopicsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
-        var (exceeding, pause) = request.ValidateOnly
-            ? ([], 0)
-            : MutationQuota.TakeExceeding(broker, context, request.Topics, StrictQuotaVersion, PartitionsOf);
+        var quota = new MutationQuota(broker, context, StrictQuotaVersion);
+        var exceeding = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
         var response = await CreateAsync(context, request);
-        response.ThrottleTimeMs = pause;
+        response.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
+        response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Topics.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Topics.AddRange(rejected.Select(
             topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
@@ -39,10 +39,20 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         CreateTopicsRequest.CreatableTopic topic, ErrorCode error, string? message = null) =>
         new() { Name = topic.Name, ErrorCode = error, ErrorMessage = message };
 
-    private int PartitionsOf(CreateTopicsRequest.CreatableTopic topic) =>
-        topic.Assignments.Count > 0 ? topic.Assignments.Count
-            : topic.NumPartitions > 0 ? topic.NumPartitions
-            : broker.Settings.GetInt("num.partitions");
+    private int CountNewPartitions(CreateTopicsRequest.CreatableTopic topic)
+    {
+        if (broker.Image.FindTopic(topic.Name) is not null)
+        {
+            return 0;
+        }
+
+        if (topic.Assignments.Count > 0)
+        {
+            return topic.Assignments.Count;
+        }
+
+        return topic.NumPartitions > 0 ? topic.NumPartitions : broker.Settings.GetInt("num.partitions");
+    }
 
     private async Task<CreateTopicsResponse> CreateAsync(RequestContext context, CreateTopicsRequest request)
     {
@@ -121,10 +131,11 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         }
 
         var rejected = TakeRejected(context, topics);
-        var (exceeding, pause) = MutationQuota.TakeExceeding(broker, context, topics, StrictQuotaVersion, PartitionsOf);
+        var quota = new MutationQuota(broker, context, StrictQuotaVersion);
+        var exceeding = quota.TakeExceeding(topics, topic => topic.Name ?? "", PartitionsOf);
         var (response, error) = await ControllerCalls.RequestAsync(broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
         response ??= Reject(topics, error);
-        response.ThrottleTimeMs = pause;
+        response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Responses.AddRange(rejected);
         response.Responses.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         return response;
@@ -184,8 +195,10 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreatePartitionsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Alter, topic => Resource.Topic(topic.Name));
-        var (exceeding, pause) = request.ValidateOnly ? ([], 0) : MutationQuota.TakeExceeding(
-            broker, context, request.Topics, StrictQuotaVersion,
+        var quota = new MutationQuota(broker, context, StrictQuotaVersion);
+        var exceeding = request.ValidateOnly ? [] : quota.TakeExceeding(
+            request.Topics,
+            topic => topic.Name,
             topic => Math.Max(0, topic.Count - (broker.Image.FindTopic(topic.Name)?.Partitions.Length ?? topic.Count)));
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is not null && !request.ValidateOnly)
@@ -194,7 +207,8 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
         }
 
         response ??= new CreatePartitionsResponse { Results = request.Topics.ConvertAll(topic => Failed(topic, error)) };
-        response.ThrottleTimeMs = pause;
+        response.Results.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
+        response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Results.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Results.AddRange(rejected.Select(
             topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));

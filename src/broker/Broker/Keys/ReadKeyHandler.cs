@@ -32,6 +32,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return new ReadKeyResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem };
         }
 
+        var maxBytes = Math.Min(MaxBytes, broker.FindFetchAllowance(context) ?? MaxBytes);
         var (response, bytes, free) = (new ReadKeyResponse(), 0L, Memory<byte>.Empty);
         var result = await broker.Replicas.Keys.ReadAsync(
             leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : Add);
@@ -69,7 +70,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
                 Headers = copy[record.Value.Length..],
             });
             bytes += copy.Length;
-            return response.Records.Count < request.MaxRecords && bytes < Math.Min(request.MaxBytes, MaxBytes);
+            return response.Records.Count < request.MaxRecords && bytes < Math.Min(request.MaxBytes, maxBytes);
         }
     }
 }

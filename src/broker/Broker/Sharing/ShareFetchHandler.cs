@@ -162,7 +162,10 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     {
         var records = (long)Math.Min(request.MaxRecords, MaxRecords);
         var bytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
-        var isDone = false;
+        var allowance = broker.FindFetchAllowance(context);
+        bytes = Math.Min(bytes, allowance ?? bytes);
+        // A consumer that has used up its quota acquires nothing, and learns its throttle time at once.
+        var isDone = allowance == 0;
         var atLeastOneBatch = true;
         foreach (var id in order)
         {

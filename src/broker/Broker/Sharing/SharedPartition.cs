@@ -181,7 +181,8 @@ internal sealed partial class SharedPartition : IDisposable
         {
             var end = committed ? Math.Min(Replica.HighWatermark, Replica.LastStableOffset) : Replica.HighWatermark;
             var info = default(LogReadInfo);
-            var slice = from < end ? log.Read(from, end, maxBytes, atLeastOneBatch, out info) : null;
+            var recordsToRead = CountRecordsToRead(partition, from, maxRecords);
+            var slice = from < end ? log.ReadWholeBatches(from, end, maxBytes, recordsToRead, atLeastOneBatch, out info) : null;
             if (slice is null)
             {
                 _damagedOffset = info.Error == ErrorCode.CorruptMessage ? from : null;
@@ -227,6 +228,15 @@ internal sealed partial class SharedPartition : IDisposable
         }
 
         return null;
+    }
+
+    /// <summary>A read checks every batch, so it must end where the acquisition will. The limit of bytes is mostly far beyond that.</summary>
+    private static long CountRecordsToRead(SharePartition partition, long from, int maxRecords)
+    {
+        // Other consumers may hold records in flight, and any record of the window may have to wait for its key.
+        var inFlight = partition.EndOffset - from;
+        var maxLocks = partition.Limits.MaxRecordLocks;
+        return inFlight + (partition.Limits.OrdersByKey ? maxLocks : Math.Min(maxRecords, maxLocks));
     }
 
     /// <summary>Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.</summary>

@@ -125,7 +125,7 @@ internal static class BrokerHandlers
             .. ShareStateHandlers.All(context, shareStates, coordinators),
         ],
         authorizer,
-        new RequestQuotas(context.Quotas, context.Time),
+        new RequestQuotas(context.Quotas),
         audit,
         new ServiceErrors(context.Logs.CreateLogger("Milena.Security")));
         return dispatcher;

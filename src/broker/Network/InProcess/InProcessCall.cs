@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Network;
 
@@ -19,11 +20,11 @@ internal sealed class InProcessCall(RequestContext context, IRequestMessage requ
     public bool IsParked => (ApiKey)Context.ApiKey is ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     /// <exception cref="TimeoutException">The response took too long.</exception>
-    public async Task<InProcessResponse> WaitAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task<InProcessResponse> WaitAsync(ResponseTimeouts timeouts, TimeSpan timeout, CancellationToken cancellation)
     {
         try
         {
-            return await Task.WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            return await timeouts.WaitAsync(Task, timeout, cancellation).ConfigureAwait(false);
         }
         catch (Exception) when (!TrySetCanceled(CancellationToken.None) && Task.IsCompletedSuccessfully)
         {

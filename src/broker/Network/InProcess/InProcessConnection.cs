@@ -19,6 +19,8 @@ internal sealed class InProcessConnection : IBrokerConnection
     private readonly CancellationTokenSource _closed;
     private readonly ClientConnection _client;
     private readonly InProcessOrder _order;
+    private readonly ThrottledRequests<InProcessCall> _throttled;
+    private readonly ResponseTimeouts _timeouts = new(TimeProvider.System);
     private int _correlationId;
     private bool _isDisposed;
 
@@ -46,6 +48,7 @@ internal sealed class InProcessConnection : IBrokerConnection
             Host = client.Host
         };
         _order = new InProcessOrder(dispatcher, (call, response) => _ = FinishAsync(call, response));
+        _throttled = new ThrottledRequests<InProcessCall>(_client, StartUnlessAbandoned);
     }
 
     public bool IsClosed => _rejectsBecause is not null || _client.Closed.IsCancellationRequested;
@@ -90,18 +93,22 @@ internal sealed class InProcessConnection : IBrokerConnection
         var call = new InProcessCall(new RequestContext(_client, (short)key, version, Interlocked.Increment(ref _correlationId), _clientId), request);
         using var lost = _client.Closed.UnsafeRegister(
             static call => ((InProcessCall)call!).TrySetException(new IOException("The node has stopped, or the client was closed.")), call);
-        if (!call.Task.IsCompleted)
-        {
-            _order.Start(call);
-        }
-
+        _throttled.StartWhenAllowed((short)key, call);
         try
         {
-            return await call.WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            return await call.WaitAsync(_timeouts, timeout, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
             throw new TimeoutException($"The node did not respond to {key} within {timeout}.");
+        }
+    }
+
+    private void StartUnlessAbandoned(InProcessCall call)
+    {
+        if (!call.Task.IsCompleted && !_client.Closed.IsCancellationRequested)
+        {
+            _order.Start(call);
         }
     }
 
@@ -123,6 +130,7 @@ internal sealed class InProcessConnection : IBrokerConnection
             _order.OnResponse(call);
         }
 
+        _timeouts.RecordThrottleTime(message);
         _rejectsBecause ??= call.Context.CloseReason;
         try
         {

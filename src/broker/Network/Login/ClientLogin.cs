@@ -22,7 +22,8 @@ public sealed class ClientLogin
     private readonly TimeProvider _time;
     private OfferedMechanism? _chosen;
     private IExchange? _exchange;
-    private DateTimeOffset? _validUntil;
+    private long _loggedInAt;
+    private TimeSpan? _lifetime;
     private volatile bool _isDone;
     private volatile bool _isDelegated;
     private volatile bool _takesBareTokens;
@@ -46,14 +47,14 @@ public sealed class ClientLogin
         : !_isDone
             ? $"it asks for {(ApiKey)apiKey} without having authenticated: this listener has SASL "
             + "(security.protocol=SASL_SSL or SASL_PLAINTEXT in the client)"
-        : _validUntil is { } end && _time.GetUtcNow() >= end ? "its session has expired, and it has not reauthenticated"
+        : _lifetime is { } lifetime && _time.GetElapsedTime(_loggedInAt) >= lifetime ? "its session has expired, and it has not reauthenticated"
         : null;
 
     /// <summary>Begins a login by the mechanism that the client names.</summary>
     public SaslHandshakeResponse Begin(RequestContext context, SaslHandshakeRequest request)
     {
         var response = new SaslHandshakeResponse { Mechanisms = [.. _settings.Mechanisms.Select(mechanism => mechanism.Mechanism.Name)] };
-        if (_isDone && _validUntil is null)
+        if (_isDone && _lifetime is null)
         {
             response.ErrorCode = ErrorCode.IllegalSaslState;
             return response;
@@ -101,15 +102,21 @@ public sealed class ClientLogin
     /// <returns>The session's lifetime in ms; 0 if unlimited.</returns>
     private long Accept(ExchangeStep.Accepted accepted)
     {
-        var now = _time.GetUtcNow();
-        var session = _chosen!.MaxSession > TimeSpan.Zero ? now + _chosen.MaxSession : (DateTimeOffset?)null;
-        _validUntil = accepted.ValidUntil is { } token && (session is null || token < session) ? token : session;
+        // The client is told a duration, and reauthenticates by it. A later step of the wall clock must not change it.
+        _loggedInAt = _time.GetTimestamp();
+        _lifetime = accepted.ValidUntil - _time.GetUtcNow();
+        var maxSession = _chosen!.MaxSession;
+        if (maxSession > TimeSpan.Zero && (_lifetime is null || maxSession < _lifetime))
+        {
+            _lifetime = maxSession;
+        }
+
         _exchange = null;
         _takesBareTokens = false;
         _isDelegated = accepted.IsDelegated;
         _client.LoggedIn(accepted.Principal, accepted.Host);
         _isDone = true;
-        return _validUntil is { } end ? Math.Max(1, (long)(end - now).TotalMilliseconds) : 0;
+        return _lifetime is { } lifetime ? Math.Max(1, (long)lifetime.TotalMilliseconds) : 0;
     }
 
     /// <summary>Refuses the login after a delay, which slows down password guessing. The response reveals nothing about users.</summary>

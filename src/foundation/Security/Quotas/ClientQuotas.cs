@@ -9,10 +9,7 @@ namespace Milena.Security.Quotas;
 /// its quota. Under a default quota, each user or client id gets its own.
 /// </remarks>
 /// <param name="quotas">Returns the current quotas: the same object until they change.</param>
-/// <param name="window">
-/// A client may use this much time's quota in one burst, and is never throttled for longer (<c>quota.window.num</c> times
-/// <c>quota.window.size.seconds</c>).
-/// </param>
+/// <param name="window">A client may use this much time's quota in one burst.</param>
 public sealed class ClientQuotas(
     Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas, TimeSpan window, TimeProvider time)
 {
@@ -25,6 +22,7 @@ public sealed class ClientQuotas(
     private const int FewBuckets = 1000;
 
     private readonly ConcurrentDictionary<Holder, TokenBucket> _buckets = new();
+    private readonly long _startedAt = time.GetTimestamp();
     private int _count;
     private long _sweptAt;
 
@@ -34,6 +32,9 @@ public sealed class ClientQuotas(
     /// <summary>Whether there are any quotas: most clusters have none, and count nothing.</summary>
     public bool AreSet => !quotas().IsEmpty;
 
+    /// <summary>The step in which a throttled client is served (<c>quota.window.size.seconds</c>).</summary>
+    public TimeSpan Sample { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>The current number of buckets.</summary>
     internal int Buckets => Volatile.Read(ref _count);
 
@@ -42,15 +43,36 @@ public sealed class ClientQuotas(
     /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount) =>
         Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
-            ? Limit(BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now))
+            ? BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
     /// <returns>Zero where it was taken, else when to try again.</returns>
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount) =>
         Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
-            ? Limit(BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now))
+            ? BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
+
+    /// <summary>How many bytes of records a response to a consumer may have now; never more than one burst.</summary>
+    /// <returns>Zero if the consumer has used up its quota; null if it has none.</returns>
+    public int? FindFetchAllowance(Principal principal, string? clientId)
+    {
+        var (holder, rate) = Find(QuotaKeys.ConsumerByteRate, principal.Name, clientId ?? "");
+        if (holder.Key is null)
+        {
+            return null;
+        }
+
+        var balance = BucketOf(holder, rate).GetBalance(rate, Burst(rate), Now);
+        if (balance < 0)
+        {
+            return 0;
+        }
+
+        // Lend one sample's bytes. Otherwise a consumer at its limit would fetch every batch with a request of its own.
+        var bytes = Math.Min(Burst(rate), balance + (rate * Sample.TotalSeconds));
+        return (int)Math.Clamp(bytes, 1, int.MaxValue);
+    }
 
     /// <summary>As <see cref="TryTake(string, Principal, string?, double)"/> for one new connection from an address.</summary>
     public TimeSpan TryConnect(string address)
@@ -61,13 +83,13 @@ public sealed class ClientQuotas(
             return TimeSpan.Zero;
         }
 
-        return Limit(BucketOf(new(QuotaKeys.ConnectionCreationRate, null, null, address), rate).TryTake(1, rate, Burst(rate), Now));
+        return BucketOf(new(QuotaKeys.ConnectionCreationRate, null, null, address), rate).TryTake(1, rate, Burst(rate), Now);
 
         static double? RateOf(ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> all, QuotaEntity entity) =>
             all.TryGetValue(entity, out var own) && own.TryGetValue(QuotaKeys.ConnectionCreationRate, out var rate) ? rate : null;
     }
 
-    private long Now => time.GetUtcNow().Ticks;
+    private long Now => time.GetElapsedTime(_startedAt).Ticks;
 
     /// <returns>A holder without a key if no quota applies to the client.</returns>
     private (Holder Holder, double Rate) Find(string key, string user, string clientId)
@@ -111,7 +133,9 @@ public sealed class ClientQuotas(
         }
 
         var key = Volatile.Read(ref _count) < MaxBuckets ? holder : holder with { ClientId = null, Ip = null };
-        var bucket = new TokenBucket(now, Burst(rate));
+        // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any debt.
+        var forgetsDebt = holder.Key is QuotaKeys.ProducerByteRate or QuotaKeys.RequestPercentage;
+        var bucket = new TokenBucket(now, Burst(rate), forgetsDebt ? window : null);
         var kept = _buckets.GetOrAdd(key, bucket);
         if (ReferenceEquals(kept, bucket))
         {
@@ -126,15 +150,13 @@ public sealed class ClientQuotas(
     {
         foreach (var (holder, bucket) in _buckets)
         {
-            // An empty bucket refills in one window, and a client that obeys its throttle time is in debt for at most one more.
-            if (bucket.IsIdleSince(now - (2 * window.Ticks)) && _buckets.TryRemove(holder, out _))
+            // An empty bucket refills in one window.
+            if (bucket.IsIdleSince(now - window.Ticks) && _buckets.TryRemove(holder, out _))
             {
                 Interlocked.Decrement(ref _count);
             }
         }
     }
 
-    private double Burst(double rate) => Math.Max(rate * window.TotalSeconds, 1);
-
-    private TimeSpan Limit(TimeSpan pause) => pause < window ? pause : window;
+    private double Burst(double rate) => rate * window.TotalSeconds;
 }

@@ -2,11 +2,14 @@ namespace Milena.Security.Quotas;
 
 /// <summary>Computes the pause that keeps average usage within a rate. The bucket holds a few seconds of tokens, for bursts.</summary>
 /// <remarks>Thread-safe. Usage beyond the content is a debt, which later refills pay off.</remarks>
-internal sealed class TokenBucket(long now, double content)
+/// <param name="debtPeriod">Only usage of the current and the previous period of this length is owed; null if all usage is.</param>
+internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod)
 {
     private readonly Lock _gate = new();
     private double _content = content;
     private long _filledAt = now;
+    private long _paidOffAt = now;
+    private double _takenInPeriod;
 
     /// <param name="rate">Per second; it may differ from call to call.</param>
     /// <param name="burst">The most that the bucket holds.</param>
@@ -16,7 +19,7 @@ internal sealed class TokenBucket(long now, double content)
         lock (_gate)
         {
             Fill(rate, burst, now);
-            _content -= amount;
+            Withdraw(amount, rate);
             return Debt(rate);
         }
     }
@@ -33,24 +36,58 @@ internal sealed class TokenBucket(long now, double content)
                 return Debt(rate);
             }
 
-            _content -= amount;
+            Withdraw(amount, rate);
             return TimeSpan.Zero;
         }
     }
 
-    /// <summary>Whether nothing was taken since that moment.</summary>
+    /// <summary>The tokens in the bucket; negative for a debt.</summary>
+    public double GetBalance(double rate, double burst, long now)
+    {
+        lock (_gate)
+        {
+            Fill(rate, burst, now);
+            return _content;
+        }
+    }
+
+    /// <summary>Whether nothing was taken or owed since that moment.</summary>
     public bool IsIdleSince(long moment)
     {
         lock (_gate)
         {
-            return _filledAt < moment;
+            return _paidOffAt < moment;
         }
+    }
+
+    private void Withdraw(double amount, double rate)
+    {
+        _content -= amount;
+        _takenInPeriod += amount;
+        _paidOffAt = _filledAt + Debt(rate).Ticks;
     }
 
     private void Fill(double rate, double burst, long now)
     {
-        _content = Math.Min(burst, _content + (Math.Max(0, now - _filledAt) * rate / TimeSpan.TicksPerSecond));
+        // Another thread may have read the clock later, and taken the lock earlier.
+        now = Math.Max(now, _filledAt);
+        _content = Math.Min(burst, _content + ((now - _filledAt) * rate / TimeSpan.TicksPerSecond));
+        if (debtPeriod is { } period)
+        {
+            ForgetOldDebt(periodsPassed: (now / period.Ticks) - (_filledAt / period.Ticks));
+        }
+
         _filledAt = now;
+    }
+
+    private void ForgetOldDebt(long periodsPassed)
+    {
+        if (periodsPassed > 0)
+        {
+            var maxDebt = periodsPassed == 1 ? _takenInPeriod : 0;
+            _content = Math.Max(_content, -maxDebt);
+            _takenInPeriod = 0;
+        }
     }
 
     private TimeSpan Debt(double rate) =>

@@ -159,7 +159,7 @@ public class ConnectionLimitTests : SocketTest
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
         var end = server.Time.GetUtcNow().AddSeconds(5);
-        server.Dispatcher[1].Context.Connection.PauseUntil(end);
+        server.Dispatcher[1].Context.Connection.Throttle.Pause((short)ApiKey.Metadata, TimeSpan.FromSeconds(5));
         server.Dispatcher.Respond(1, new MetadataResponse());
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);

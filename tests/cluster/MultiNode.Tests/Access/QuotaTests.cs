@@ -16,7 +16,6 @@ public sealed class QuotaTests : IDisposable
     private static readonly Principal Alice = Principal.User("alice");
     private static readonly Principal Bob = Principal.User("bob");
 
-    private readonly long _began = DateTimeOffset.UtcNow.UtcTicks;
     private readonly LoneBroker _broker = new(
         AllowAllAuthorizer.Instance, [Quota("producer_byte_rate", 1), Quota("request_percentage", 10_000), Quota("controller_mutation_rate", 1)],
         Topic);
@@ -27,12 +26,12 @@ public sealed class QuotaTests : IDisposable
     public async Task A_producer_beyond_its_quota_gets_a_throttle_time_and_its_connection_keeps_to_it()
     {
         var (client, response) = await RequestAsync<ProduceResponse>(Alice, ApiKey.Produce, 12, Produce(acks: -1));
-        Assert.InRange(response!.ThrottleTimeMs, 1, 11_000);
-        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+        Assert.Equal((Batches.Plain().Length - 10) * 1000, response!.ThrottleTimeMs);
+        Assert.True(client.Throttle.WasPaused);
 
         // Another user has no quota.
         (client, response) = await RequestAsync<ProduceResponse>(Bob, ApiKey.Produce, 12, Produce(acks: -1));
-        Assert.Equal((0, 0), (response!.ThrottleTimeMs, client.PausedUntil));
+        Assert.Equal((0, false), (response!.ThrottleTimeMs, client.Throttle.WasPaused));
     }
 
     [Fact]
@@ -43,10 +42,10 @@ public sealed class QuotaTests : IDisposable
         var dispatcher = new RequestDispatcher(
             [new Silent()],
             AllowAllAuthorizer.Instance,
-            new(new ClientQuotas(() => quotas, TimeSpan.FromSeconds(10), TimeProvider.System), TimeProvider.System));
+            new(new ClientQuotas(() => quotas, TimeSpan.FromSeconds(10), TimeProvider.System)));
         var (client, response) = await RequestAsync<ProduceResponse>(dispatcher, Alice, ApiKey.Produce, 12, Produce(acks: 0));
         Assert.Null(response);
-        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+        Assert.True(client.Throttle.WasPaused);
     }
 
     [Fact]
@@ -55,11 +54,11 @@ public sealed class QuotaTests : IDisposable
         var (_, strict) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, Create("a", "b"));
         // There is no controller that could make the first one.
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.ThrottlingQuotaExceeded)], Errors(strict!));
-        Assert.InRange(strict!.ThrottleTimeMs, 1, 11_000);
+        Assert.InRange(strict!.ThrottleTimeMs, 1, 89_000);
         var (client, old) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, Create("c"));
         Assert.Equal([("c", ErrorCode.NotController)], Errors(old!));
-        Assert.InRange(old!.ThrottleTimeMs, 1, 11_000);
-        Assert.InRange(client.PausedUntil, _began, long.MaxValue);
+        Assert.InRange(old!.ThrottleTimeMs, 1, 189_000);
+        Assert.True(client.Throttle.WasPaused);
 
         static IEnumerable<(string, ErrorCode)> Errors(CreateTopicsResponse response) =>
             response.Topics.Select(topic => (topic.Name, topic.ErrorCode));

@@ -29,7 +29,19 @@ public class QuotaTests
         Assert.Equal(TimeSpan.FromSeconds(1), Take(quotas, Alice, "app", 100));
         _clock.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
-        Assert.Equal(TimeSpan.FromSeconds(10), Take(quotas, Alice, "app", 1e9));
+        Assert.Equal(TimeSpan.FromSeconds(100), Take(quotas, Alice, "app", 10_000));
+    }
+
+    [Fact]
+    public void A_producer_that_reconnects_instead_of_pausing_owes_only_its_recent_bytes()
+    {
+        Set(new("alice"), null, 100);
+        var quotas = Quotas();
+        for (var second = 0; second < 1000; second++)
+        {
+            Assert.InRange(Take(quotas, Alice, "app", 1000).TotalSeconds, 0, 200);
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
     }
 
     [Fact]

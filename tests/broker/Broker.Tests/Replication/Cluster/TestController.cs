@@ -76,6 +76,10 @@ internal sealed class TestController
                 }
             ]);
 
+    /// <summary>Sets a quota for each user.</summary>
+    public void SetQuota(string key, double value) =>
+        Commit([new ClientQuotaRecord { Entity = [new() { EntityType = "user", EntityName = null }], Key = key, Value = value }]);
+
     public void DeleteTopic(string name) => Commit([new RemoveTopicRecord { TopicId = Image.FindTopic(name)!.Id }]);
 
     public void Reassign(TopicPartition partition, int[] replicas) =>

@@ -1,0 +1,47 @@
+namespace Milena.Network;
+
+/// <summary>How long the requests of a connection must wait because its client exceeds a quota. Uses monotonic time. Thread-safe.</summary>
+public sealed class ConnectionThrottle(TimeProvider time)
+{
+    private readonly Lock _gate = new();
+
+    // The timestamps at which the pauses end, by API key. Null for most connections, which then take no lock and read no clock.
+    private volatile Dictionary<short, long>? _ends;
+
+    /// <summary>False until the first pause.</summary>
+    public bool WasPaused => _ends is not null;
+
+    /// <summary>Starts a pause, unless a longer one is running. It holds even if the client ignores the throttle time in its response.</summary>
+    /// <param name="apiKey">The API of the request that has exceeded the quota.</param>
+    public void Pause(short apiKey, TimeSpan duration)
+    {
+        if (duration <= TimeSpan.Zero)
+        {
+            return;
+        }
+
+        var end = time.GetTimestamp() + (long)(duration.TotalSeconds * time.TimestampFrequency);
+        lock (_gate)
+        {
+            var ends = _ends ??= [];
+            ends[apiKey] = Math.Max(end, ends.GetValueOrDefault(apiKey, end));
+        }
+    }
+
+    /// <summary>The rest of the pause, rounded up to the milliseconds that timers count; zero if there is none.</summary>
+    /// <param name="apiKey">Null for the longest pause of all APIs.</param>
+    public TimeSpan GetTimeLeft(short? apiKey = null)
+    {
+        if (_ends is not { } ends)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var now = time.GetTimestamp();
+        lock (_gate)
+        {
+            var end = apiKey is { } key ? ends.GetValueOrDefault(key, now) : ends.Values.Max();
+            return TimeSpan.FromMilliseconds(Math.Ceiling(time.GetElapsedTime(now, Math.Max(now, end)).TotalMilliseconds));
+        }
+    }
+}
