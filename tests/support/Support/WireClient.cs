@@ -8,6 +8,8 @@ namespace Milena.Support;
 /// <summary>Speaks the protocol a request at a time, in any version. One connection.</summary>
 public sealed class WireClient : IDisposable
 {
+    private const string DefaultClientId = "wire-client";
+
     private readonly TcpClient _client;
     private readonly NetworkStream _stream;
     private int _correlation;
@@ -22,10 +24,12 @@ public sealed class WireClient : IDisposable
         _stream.ReadTimeout = (int)(timeout ?? Wait.Timeout).TotalMilliseconds;
     }
 
+    public string ClientId { get; init; } = DefaultClientId;
+
     /// <returns>Null when the broker closed the connection instead of responding.</returns>
     public IResponseMessage? Ask(ApiKey key, short version, IRequestMessage request)
     {
-        _stream.Write(Frame(key, version, ++_correlation, request));
+        _stream.Write(Frame(key, version, ++_correlation, request, ClientId));
         return Read(key, version, _correlation);
     }
 
@@ -33,16 +37,19 @@ public sealed class WireClient : IDisposable
     public IReadOnlyList<IResponseMessage?> RequestPipelined(params (ApiKey Key, short Version, IRequestMessage Request)[] requests)
     {
         var first = _correlation + 1;
-        _stream.Write([.. requests.SelectMany(request => Frame(request.Key, request.Version, ++_correlation, request.Request))]);
+        _stream.Write([.. requests.SelectMany(request => Frame(request.Key, request.Version, ++_correlation, request.Request, ClientId))]);
         return [.. requests.Select((request, index) => Read(request.Key, request.Version, first + index))];
     }
 
     public void Dispose() => _client.Dispose();
 
     /// <summary>A whole request, with its size in front.</summary>
-    public static byte[] Frame(ApiKey key, short version, int correlation, IRequestMessage request)
+    public static byte[] Frame(ApiKey key, short version, int correlation, IRequestMessage request) =>
+        Frame(key, version, correlation, request, DefaultClientId);
+
+    private static byte[] Frame(ApiKey key, short version, int correlation, IRequestMessage request, string clientId)
     {
-        using var frame = Frames.Encode(key, version, correlation, "wire-client", request);
+        using var frame = Frames.Encode(key, version, correlation, clientId, request);
         return frame.ToArray();
     }
 

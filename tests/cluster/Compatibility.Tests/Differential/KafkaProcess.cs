@@ -43,6 +43,8 @@ public sealed class KafkaProcess : IDisposable
 
     public int Port { get; }
 
+    public int ProcessId => _process.Id;
+
     /// <summary>Where its partitions' folders lie.</summary>
     public string Data => Path.Combine(_folder, "data");
 

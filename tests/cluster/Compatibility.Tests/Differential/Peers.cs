@@ -14,8 +14,6 @@ public class Peers : IDisposable
         "log.retention.ms=-1", "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1",
         "transaction.state.log.min.isr=1",
         "group.consumer.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0", "group.streams.initial.rebalance.delay.ms=0",
-        // With each check Milena also forgets the producers of such old records, while Kafka still knows their sequence numbers.
-        "log.retention.check.interval.ms=86400000",
     ];
 
     /// <summary>
@@ -43,7 +41,9 @@ public class Peers : IDisposable
         if (KafkaProcess.Libraries is not null)
         {
             // By default Kafka reports a group's write as failed after 5 s, and may still apply it.
-            _kafka = new KafkaProcess([KafkaProcess.LongSession, "offsets.commit.timeout.ms=120000", .. Settings, .. settings]);
+            // It also forgets the producers of old records every ten minutes, even in the middle of a comparison.
+            string[] timers = [KafkaProcess.LongSession, "offsets.commit.timeout.ms=120000", "producer.id.expiration.check.interval.ms=86400000"];
+            _kafka = new KafkaProcess([.. timers, .. Settings, .. settings]);
             _milena = new NodeProcess().Start([.. Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })]);
         }
     }
@@ -89,6 +89,15 @@ public class Peers : IDisposable
         }
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
+    }
+
+    /// <summary>Runs the same experiment on both.</summary>
+    public (T Kafka, T Milena) Observe<T>(Func<ObservedBroker, T> experiment)
+    {
+        Skip.If(_kafka is null, "KAFKA_LIBS names no folder of Kafka's jars");
+        using var kafka = new ObservedBroker(_kafka!.Port, _kafka.ProcessId);
+        using var milena = new ObservedBroker(_milena!.Port, _milena.ProcessId);
+        return (experiment(kafka), experiment(milena));
     }
 
     /// <summary>Whether one side alone says that it is not ready.</summary>
