@@ -267,7 +267,7 @@ internal sealed class LogAppender(
             states.EndOffset = header.NextOffset;
             return;
         }
-        var completed = states.Apply(header, marker, folder.Environment.Clock.GetElapsedTime(0));
+        var completed = states.Apply(header, marker, folder.Environment.MonotonicNow);
         if (completed is { Aborted: true } aborted)
         {
             active.Transactions.Append(

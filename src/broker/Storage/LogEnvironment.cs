@@ -39,6 +39,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
+    internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
+
     /// <summary>Reports an error to the sink, unless it is a shortage or was reported before.</summary>
     /// <param name="what">What has failed, as the beginning of a sentence.</param>
     /// <returns>The exception to throw.</returns>
