@@ -139,7 +139,8 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     {
         foreach (var folder in disk.Folders(directory))
         {
-            if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture) || isFuture || partition.Topic != topic) continue;
+            if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture)) continue;
+            if (isFuture || partition.Topic != topic) continue;
             var earlier = logs.GetValueOrDefault(partition);
             try
             {

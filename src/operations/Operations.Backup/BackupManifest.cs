@@ -60,7 +60,8 @@ public sealed record BackupManifest(
             var format = file.RootElement.GetProperty("format").GetInt32();
             if (format is not (FirstFormat or FormatWithHashedFolders))
             {
-                throw new BackupException($"{path} has the format {format}, and this program reads up to {FormatWithHashedFolders}: use a newer one.");
+                throw new BackupException(
+                    $"{path} has the format {format}, and this program reads up to {FormatWithHashedFolders}: use a newer one.");
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();

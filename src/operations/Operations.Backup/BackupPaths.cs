@@ -15,7 +15,8 @@ internal static class BackupPaths
         return spellings > 1 || folder.Length > MaxFolderLength || FileNames.IsWindowsDevice(folder);
     }
 
-    public static string PathOf(string topic, int partition, BackupFile file) => PathOf(topic, partition, file.First, file.Copy, file.HasHashedFolder);
+    public static string PathOf(string topic, int partition, BackupFile file) =>
+        PathOf(topic, partition, file.First, file.Copy, file.HasHashedFolder);
 
     public static string PathOf(string topic, int partition, long first, int copy, bool hasHashedFolder)
     {

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Milena.Patterns;
 
 /// <summary>Lets names such as Europe/Berlin work on Windows, which has its own names for time zones.</summary>
-/// <remarks>.NET translates them only if it uses ICU for all text, and the program runs without. So this class asks the ICU of Windows itself.</remarks>
+/// <remarks>.NET translates them only if it uses ICU for all text, and the program runs without. So this class asks Windows' ICU.</remarks>
 internal static class ZoneIds
 {
     private const int MaxIdLength = 128;
