@@ -6,7 +6,7 @@ namespace Milena.Model;
 /// <summary>Makes files and their names survive a power cut.</summary>
 /// <remarks>
 /// On Unix, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails, and it cannot sync a folder. A failed sync never
-/// counts as a <see cref="Shortage"/>, even on a full disk: the system may have dropped the bytes, and a second sync would succeed without them.
+/// counts as a passing shortage, even on a full disk: the system may have dropped the bytes, and a second sync would succeed without them.
 /// </remarks>
 internal static partial class DiskSync
 {
@@ -75,8 +75,9 @@ internal static partial class DiskSync
         {
             RandomAccess.FlushToDisk(file);
         }
-        catch (IOException error) when (error.IsShortage())
+        catch (IOException error)
         {
+            // Without its cause, whose error code may be that of a shortage.
             throw new IOException($"A sync failed: {error.Message}");
         }
     }
