@@ -83,6 +83,8 @@ public sealed partial class Log
             throw new IOException($"'{Folder}' holds records up to offset {reopened.LogEndOffset}, and {LogEndOffset} were written.");
         }
 
+        // Producers are about to retry, and must be recognized even if their records have old timestamps.
+        foreach (var producer in reopened._producers.States.Producers.Values) producer.AppendedAt = Environment.MonotonicNow;
         reopened._folder.IsNew = _folder.IsNew;
         reopened.OnStartCheckpointed(Volatile.Read(ref _checkpointedStartOffset));
         if (MayBeIncomplete) reopened.MarkIncomplete(ExpectedEndOffset);

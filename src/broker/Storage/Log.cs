@@ -295,7 +295,7 @@ public sealed partial class Log : IDisposable
     public IReadOnlyList<ProducerDescription> DescribeProducers() => _producers.States.Describe();
 
     /// <summary>Forgets producers that were silent for <c>producer.id.expiration.ms</c>.</summary>
-    public void ExpireProducers() => _producers.States.Expire(Environment.NowMs, Settings.ProducerIdExpirationMs, Environment.Clock.GetElapsedTime(0));
+    public void ExpireProducers() => _producers.States.Expire(Environment.NowMs, Settings.ProducerIdExpirationMs, Environment.MonotonicNow);
 
     // Reading
 

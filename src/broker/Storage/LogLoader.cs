@@ -108,7 +108,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var producersAreThere = _producersLoaded && _producers.EndOffset <= logEndOffset;
         RebuildProducers(logEndOffset, force: !producersAreThere);
         _producers.OnLogStart(logStartOffset);
-        _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
+        if (recovery.KnownEndOffset is null) _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
         DeleteSnapshotsAbove(logEndOffset);
         _segments[^1].MakeWritable();
         SyncRebuilt();

@@ -50,6 +50,18 @@ public sealed class LogShortageTests
         }
     }
 
+    [Fact]
+    public void A_reopened_log_recognizes_the_retry_of_a_producer_of_old_records()
+    {
+        var fixture = new LogFixture();
+        var batch = Batches.Idempotent(producerId: 1, epoch: 0, sequence: 0, timestampMs: 1);
+        fixture.Append(batch);
+        fixture.Log.Interrupt(new LogIOException("A roll has failed.", DiskErrors.NoDescriptor()));
+        fixture.Replace(fixture.Log.Reopen());
+        fixture.Log.ExpireProducers();
+        Assert.True(fixture.Append(batch).IsDuplicate);
+    }
+
     private static CompactedLog CreateDirtyLog()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 600 });
