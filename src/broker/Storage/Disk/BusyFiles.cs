@@ -17,14 +17,19 @@ internal static class BusyFiles
     /// <summary>A scan of a small file ends within these pauses. They are short, because the caller may be an actor.</summary>
     private static readonly int[] PausesMs = [1, 10, 40];
 
-    public static void Run(string path, Action operation) => Run(path, () =>
+    public static void Run(string path, Action operation, bool isFolder = false)
     {
-        operation();
-        return true;
-    });
+        Run<bool>(path, RunOperation, isFolder);
+
+        bool RunOperation()
+        {
+            operation();
+            return true;
+        }
+    }
 
     /// <summary>Runs an operation on a path, and repeats it for a moment while the path is in use.</summary>
-    public static T Run<T>(string path, Func<T> operation)
+    public static T Run<T>(string path, Func<T> operation, bool isFolder = false)
     {
         for (var attempt = 0; ; attempt++)
         {
@@ -34,7 +39,9 @@ internal static class BusyFiles
             }
             catch (Exception error) when (error.IsDiskError())
             {
-                if (!IsInUse(path, error)) throw;
+                // A folder in a file's place denies access too, and does not go away.
+                var isWrongKind = !isFolder && Directory.Exists(path);
+                if (isWrongKind || !IsInUse(path, error)) throw;
                 if (attempt == PausesMs.Length)
                 {
                     throw new IOException($"'{path}' seems to be open in another program: {error.Message}", Shortages.SharingViolation);

@@ -48,11 +48,11 @@ public sealed class PhysicalDisk : IDisk
         }
     }
 
-    public void DeleteFolder(string path) => BusyFiles.Run(path, () => Directory.Delete(path, recursive: true));
+    public void DeleteFolder(string path) => BusyFiles.Run(path, () => Directory.Delete(path, recursive: true), isFolder: true);
 
     public void MoveFile(string from, string to) => BusyFiles.Run(to, () => File.Move(from, to, overwrite: true));
 
-    public void MoveFolder(string from, string to) => BusyFiles.Run(from, () => Directory.Move(from, to));
+    public void MoveFolder(string from, string to) => BusyFiles.Run(from, () => Directory.Move(from, to), isFolder: true);
 
     public IReadOnlyList<string> Files(string folder) => WithDescriptor(() => Directory.GetFiles(folder));
 
