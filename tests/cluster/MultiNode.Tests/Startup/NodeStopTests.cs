@@ -37,7 +37,7 @@ public sealed class NodeStopTests
 
         await (killed ? node.KillAsync() : cluster.StopAsync(1));
 
-        Assert.All(created, task => Assert.True(task.IsCompletedSuccessfully));
+        Assert.DoesNotContain(false, await Task.WhenAll(created).InTime());
         Assert.DoesNotContain(OpenFiles(), path => path.StartsWith(cluster.FolderOf(1), StringComparison.Ordinal));
     }
 
