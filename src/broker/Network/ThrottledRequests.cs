@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Network;
 
 /// <summary>Holds back a throttled client's requests on a transport that has one connection for everything: in-process calls and remoting.</summary>
@@ -6,7 +8,8 @@ namespace Milena.Network;
 /// their order. Thread-safe.
 /// </remarks>
 /// <param name="start">Starts a request, and must not throw. When the connection closes, it is called for all requests that still wait.</param>
-internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Action<TRequest> start)
+/// <param name="fail">Gets a held request that an error has kept from starting.</param>
+internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Action<TRequest> start, Action<TRequest, Exception> fail)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<short, Task> _lastStarts = [];
@@ -29,7 +32,8 @@ internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Actio
                 return false;
             }
 
-            _lastStarts[apiKey] = StartLaterAsync(previous, apiKey, request);
+            _lastStarts[apiKey] = SupervisedLoop.Ends(error => fail(request, error))
+                .RunAsync(() => StartLaterAsync(previous, apiKey, request), CancellationToken.None);
             return true;
         }
     }

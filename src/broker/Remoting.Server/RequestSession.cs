@@ -32,7 +32,10 @@ internal sealed class RequestSession
         (_services, _responses) = (services, responses);
         _client = new ClientConnection(id, services.ListenerName, remoteAddress, _closed.Token);
         _requests = new RequestReader(requests.ReceiveAsync, RecordActivity);
-        _throttled = new(_client, call => _ = RespondAsync(call.Context, call.Request));
+        _throttled = new(
+            _client,
+            start: call => _ = RespondAsync(call.Context, call.Request),
+            fail: (call, error) => _failed.TrySetResult(FailureReason(error, call.Context)));
         _memory = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
         _places = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }

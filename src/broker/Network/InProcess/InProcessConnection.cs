@@ -48,7 +48,7 @@ internal sealed class InProcessConnection : IBrokerConnection
             Host = client.Host
         };
         _order = new InProcessOrder(dispatcher, (call, response) => _ = FinishAsync(call, response));
-        _throttled = new ThrottledRequests<InProcessCall>(_client, StartUnlessAbandoned);
+        _throttled = new ThrottledRequests<InProcessCall>(_client, StartUnlessAbandoned, Failed);
     }
 
     public bool IsClosed => _rejectsBecause is not null || _client.Closed.IsCancellationRequested;

@@ -45,7 +45,7 @@ public sealed class ThrottleTests
     {
         var client = new ClientConnection("test", "PLAINTEXT", "memory", default) { Time = _time };
         var started = new ConcurrentQueue<int>();
-        var requests = new ThrottledRequests<int>(client, started.Enqueue);
+        var requests = new ThrottledRequests<int>(client, started.Enqueue, fail: (_, error) => Assert.Fail($"{error}"));
         client.Throttle.Pause(Produce, Second);
         for (var request = 1; request < 100; request++)
         {
