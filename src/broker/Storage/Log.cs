@@ -431,7 +431,7 @@ public sealed partial class Log : IDisposable
     /// Deletes the files of segments that were removed <c>file.delete.delay.ms</c> ago. A segment that a reader holds is deleted when
     /// the reader releases it.
     /// </summary>
-    public void DeleteFilesDue() => Segments.Change(() => Segments.DeleteFilesDue(Environment.NowMs));
+    public void DeleteFilesDue() => Segments.Change(Segments.DeleteFilesDue);
 
     // Compaction
 

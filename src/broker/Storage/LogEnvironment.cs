@@ -41,6 +41,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
 
+    internal long MonotonicMs => MonotonicNow.Ticks / TimeSpan.TicksPerMillisecond;
+
     /// <summary>Reports an error to the sink, unless it is a shortage or was reported before.</summary>
     /// <param name="what">What has failed, as the beginning of a sentence.</param>
     /// <returns>The exception to throw.</returns>

@@ -9,7 +9,7 @@ internal sealed class LogFlusher(
     private readonly Lock _recoveryPointLock = new();
     private long _recoveryPoint = recoveryPoint;
     private long _flushedOffset;
-    private long _lastFlushMs = folder.Environment.NowMs;
+    private long _lastFlushMs = folder.Environment.MonotonicMs;
     private int _syncedTruncations;
 
     /// <summary>The segment that was active at the last full flush: its name is durable, and so is everything before it.</summary>
@@ -21,7 +21,7 @@ internal sealed class LogFlusher(
     public bool IsDue => offsets.End > RecoveryPoint && (MustFlush || RecoveryPoint < segments.Active.BaseOffset || HasIntervalPassed);
 
     private bool HasIntervalPassed =>
-        offsets.End > FlushedOffset && folder.Environment.NowMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
+        offsets.End > FlushedOffset && folder.Environment.MonotonicMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
 
     public void Flush(long upToOffset)
     {
@@ -127,7 +127,7 @@ internal sealed class LogFlusher(
 
     private void OnSynced(long offset, long recoveryPoint, int truncations)
     {
-        Volatile.Write(ref _lastFlushMs, folder.Environment.NowMs);
+        Volatile.Write(ref _lastFlushMs, folder.Environment.MonotonicMs);
         _syncedTruncations = truncations;
         lock (_recoveryPointLock)
         {

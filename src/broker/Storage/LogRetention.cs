@@ -23,7 +23,7 @@ internal sealed class LogRetention(
         segments.Change(() =>
         {
             var now = folder.Environment.NowMs;
-            segments.DeleteFilesDue(now);
+            segments.DeleteFilesDue();
             // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic would never seal it.
             if (folder.Settings.RemoteStorageEnable && segments.Active.Size > 0 && IsTooOld(segments.Active, now)) appender.RollAt(offsets.End);
             count = CountExpired(now, highWatermark);

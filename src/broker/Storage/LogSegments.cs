@@ -158,13 +158,14 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     public void MarkForDeletion(Segment segment)
     {
         segment.MarkForDeletion();
-        var now = folder.Environment.NowMs;
+        var now = folder.Environment.MonotonicMs;
         var delay = folder.Settings.FileDeleteDelayMs;
         _markedForDeletion.Add((segment, delay > long.MaxValue - now ? long.MaxValue : now + delay));
     }
 
-    public void DeleteFilesDue(long nowMs)
+    public void DeleteFilesDue()
     {
+        var nowMs = folder.Environment.MonotonicMs;
         foreach (var undeleted in Interlocked.Exchange(ref _undeleted, [])) folder.Environment.RunInBackground(() => End(undeleted));
         for (var i = _markedForDeletion.Count - 1; i >= 0; i--)
         {
@@ -183,7 +184,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
             if (_markedForDeletion.Count == 0 || !folder.IsUsable) return;
             try
             {
-                DeleteFilesDue(folder.Environment.NowMs);
+                DeleteFilesDue();
             }
             catch (Exception error) when (error.IsDiskError())
             {

@@ -152,7 +152,7 @@ public sealed class KeyIndex
             if (!IsLoaded) return false;
             var table = _table!;
             return _frozen is not null || table.Count >= flushEntries || table.LogBytes >= MaxTableLogBytes
-                || (table.LogBytes >= IdleTableLogBytes && _log.Environment.NowMs - table.CreatedMs >= IdleTableMs)
+                || (table.LogBytes >= IdleTableLogBytes && _log.Environment.MonotonicMs - table.CreatedMs >= IdleTableMs)
                 // A follower cannot read a segment again once only tiered storage has it.
                 || (_log.Settings.RemoteStorageEnable && table.Range.To >= _log.LogStartOffset && table.LogBytes > 0
                     && table.Range.From < _log.Segments.Active.BaseOffset && table.Range.To >= _log.Segments.Active.BaseOffset);
@@ -177,7 +177,7 @@ public sealed class KeyIndex
             if (Start > start || _table!.Range.To < start)
             {
                 (obsolete, _runs, _frozen) = (_runs, [], null);
-                _table = new KeyTable(start, _log.Environment.NowMs);
+                _table = new KeyTable(start, _log.Environment.MonotonicMs);
             }
             else
             {
@@ -287,7 +287,7 @@ public sealed class KeyIndex
             // The runs have no open file yet.
             _log.Segments.Folder.ThrowIfUnusable();
             (_runs, _truncations) = (runs, truncations);
-            _table = new KeyTable(runs.Length > 0 ? runs[^1].Range.To : start, _log.Environment.NowMs);
+            _table = new KeyTable(runs.Length > 0 ? runs[^1].Range.To : start, _log.Environment.MonotonicMs);
         }
     }
 
@@ -298,7 +298,7 @@ public sealed class KeyIndex
         lock (_lock)
         {
             if (!IsLoaded) return;
-            if (_frozen is null) (_frozen, _table) = (_table, new KeyTable(_table!.Range.To, _log.Environment.NowMs));
+            if (_frozen is null) (_frozen, _table) = (_table, new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs));
             (frozen, truncations) = (_frozen!, _truncations);
         }
         var entries = frozen.ToArray();
