@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Milena.Coordinators.Runtime;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -11,8 +12,8 @@ namespace Milena.Coordinators.Transactions;
 /// <remarks>Markers for the same broker are batched: those that arrive while its requests are in flight go into the next request.</remarks>
 /// <param name="brokerId">This broker's id. Local partitions are written directly.</param>
 /// <param name="time">The clock for the pauses between retries.</param>
-public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time)
-    : ICoordinatorCalls
+public sealed partial class MarkerDelivery(
+    int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time, ILogger log) : ICoordinatorCalls
 {
     private const int NoLeader = -1;
 
@@ -23,8 +24,18 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
+    /// <summary>A change of leader causes retries for a moment, which are no reason for a warning.</summary>
+    private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>Shared by all transactions, because one partition can hold up thousands.</summary>
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<int, Route> _routes = [];
+    private long? _warnedAt;
+
+    /// <summary>A partition that still needs its marker.</summary>
+    private sealed record Undelivered(TopicPartition Partition, string Reason);
 
     /// <summary>What one broker is to write for one transaction.</summary>
     private sealed record MarkerBatch(
@@ -42,43 +53,80 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
     {
         var end = (WriteMarkers)call;
         var open = end.Partitions.ToHashSet();
+        var began = time.GetTimestamp();
         for (var pause = MinBackoff; ; pause = pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff)
         {
             var image = metadata.Current;
             // A deleted topic needs no marker.
             open.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
-            var asked = open.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader)
-                .Where(leader => leader.Key != NoLeader);
-            foreach (var written in await Task.WhenAll(
-                asked.Select(leader => WriteAsync(leader.Key, end, leaderEpoch, [.. leader]))).ConfigureAwait(false))
-            {
-                open.ExceptWith(written);
-            }
-
-            if (open.Count == 0)
+            var byLeader = open.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
+            var writes = byLeader.Select(leader => WriteAsync(leader.Key, end, leaderEpoch, [.. leader]));
+            var results = await Task.WhenAll(writes).ConfigureAwait(false);
+            var undelivered = results.SelectMany(result => result).ToList();
+            if (undelivered.Count == 0)
             {
                 return;
             }
 
+            open = [.. undelivered.Select(marker => marker.Partition)];
+            Retrying(log, ChooseLogLevel(began), end.ProducerId, undelivered.Count, undelivered[0].Partition, undelivered[0].Reason);
             await Task.Delay(pause, time, dropped).ConfigureAwait(false);
         }
     }
 
-    /// <returns>The partitions that need no further attempt.</returns>
-    private async Task<IEnumerable<TopicPartition>> WriteAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
+    private LogLevel ChooseLogLevel(long deliveryBegan)
     {
-        if (leader != brokerId)
+        lock (_gate)
         {
-            return await RequestAsync(leader, end, coordinatorEpoch, partitions).ConfigureAwait(false);
-        }
+            var hasJustWarned = _warnedAt is { } warnedAt && time.GetElapsedTime(warnedAt) < WarningInterval;
+            if (hasJustWarned || time.GetElapsedTime(deliveryBegan) < WarningDelay)
+            {
+                return LogLevel.Debug;
+            }
 
-        var marker = new EndTransactionMarker(end.Commit ? ControlRecordType.Commit : ControlRecordType.Abort, coordinatorEpoch);
-        var errors = await Task.WhenAll(
-            partitions.Select(partition => own.WriteAsync(partition, new(end.ProducerId, end.Epoch), marker, end.Version))).ConfigureAwait(false);
-        return partitions.Where((_, index) => IsDone(errors[index]));
+            _warnedAt = time.GetTimestamp();
+            return LogLevel.Warning;
+        }
     }
 
-    private async Task<IEnumerable<TopicPartition>> RequestAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<IEnumerable<Undelivered>> WriteAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
+    {
+        if (leader == NoLeader)
+        {
+            return partitions.Select(partition => new Undelivered(partition, "it has no leader"));
+        }
+
+        if (leader == brokerId)
+        {
+            var marker = new EndTransactionMarker(end.Commit ? ControlRecordType.Commit : ControlRecordType.Abort, coordinatorEpoch);
+            var writes = partitions.Select(partition => own.WriteAsync(partition, new(end.ProducerId, end.Epoch), marker, end.Version));
+            return FindUndelivered(leader, partitions, await Task.WhenAll(writes).ConfigureAwait(false));
+        }
+
+        try
+        {
+            var errors = await RequestAsync(leader, end, coordinatorEpoch, partitions).ConfigureAwait(false);
+            return FindUndelivered(leader, partitions, errors);
+        }
+        catch (Exception error)
+        {
+            return partitions.Select(partition => new Undelivered(partition, $"the request to broker {leader} failed: {error.Message}"));
+        }
+    }
+
+    private static IEnumerable<Undelivered> FindUndelivered(int leader, List<TopicPartition> partitions, ErrorCode[] errors)
+    {
+        foreach (var (partition, error) in partitions.Zip(errors))
+        {
+            if (!IsDone(error))
+            {
+                yield return new Undelivered(partition, $"the write on broker {leader} ended with {error}");
+            }
+        }
+    }
+
+    /// <returns>The error of each partition, in their order.</returns>
+    private async Task<ErrorCode[]> RequestAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         var parcel = new MarkerBatch(
             new()
@@ -111,9 +159,16 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
         }
 
         var result = await parcel.Result.Task.ConfigureAwait(false);
-        return result is null ? [] : result.Topics.SelectMany(topic =>
-            topic.Partitions.Where(partition => IsDone(partition.ErrorCode))
-                .Select(partition => new TopicPartition(topic.Name, partition.PartitionIndex)));
+        var errors = new Dictionary<TopicPartition, ErrorCode>();
+        foreach (var topic in result?.Topics ?? [])
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                errors[new TopicPartition(topic.Name, partition.PartitionIndex)] = partition.ErrorCode;
+            }
+        }
+
+        return [.. partitions.Select(partition => errors.GetValueOrDefault(partition, ErrorCode.NetworkException))];
     }
 
     /// <summary>
@@ -124,15 +179,16 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
     {
         while (TakeQueued(route) is { } parcels)
         {
-            WriteTxnMarkersResponse? response = null;
+            WriteTxnMarkersResponse? response;
             try
             {
                 var request = new WriteTxnMarkersRequest { Markers = [.. parcels.Select(parcel => parcel.Marker)] };
                 response = await others.RequestAsync(leader, request, Timeout, CancellationToken.None).ConfigureAwait(false);
             }
-            catch (Exception)
+            catch (Exception error)
             {
-                // Treat any failure like a response that names no partition: each parcel must get a result, and is then retried.
+                parcels.ForEach(parcel => parcel.Result.SetException(error));
+                continue;
             }
 
             foreach (var parcel in parcels)
@@ -161,4 +217,8 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
 
     /// <summary>A partition that knows a later epoch of the producer has nothing open of this one.</summary>
     private static bool IsDone(ErrorCode error) => error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
+
+    [LoggerMessage(Message = "The transaction of producer {ProducerId} lacks its marker in {Count} partitions, where read_committed consumers wait."
+        + " The coordinator tries again. For {Partition}, {Reason}")]
+    private static partial void Retrying(ILogger log, LogLevel level, long producerId, int count, TopicPartition partition, string reason);
 }

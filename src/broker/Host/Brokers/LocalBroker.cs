@@ -215,7 +215,8 @@ public sealed class LocalBroker : IClusterAccess
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
-            new TransactionCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, _leaders),
+            new TransactionCoordinatorsService(
+                System, kafka, Replicas, Metadata, coordinators, _leaders, node.Logs.CreateLogger("Milena.Coordinators")),
             new ShareCoordinatorsService(System, kafka, Replicas, Metadata, coordinators),
             new ReplicasService(_bootstrap, Replicas, Metadata),
             new MirroringService(mirroring),

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Transactions;
 using Milena.Metadata.Image;
@@ -11,7 +12,7 @@ namespace Milena.Host.Services;
 /// <summary>The coordinators of transactions, one for each partition of the transactions topic that this broker leads.</summary>
 internal sealed class TransactionCoordinatorsService(
     ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators,
-    ILeaderConnector connector) : INodeService
+    ILeaderConnector connector, ILogger log) : INodeService
 {
     public const string ServiceName = "transaction-coordinators";
 
@@ -25,7 +26,7 @@ internal sealed class TransactionCoordinatorsService(
     public Task StartAsync(CancellationToken stopping)
     {
         var transactionSettings = TransactionSettings.From(settings);
-        var markers = new MarkerDelivery(replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time);
+        var markers = new MarkerDelivery(replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time, log);
         var kind = new CoordinatorActor.Kind(
             TopicNames.TransactionState, () => new TransactionCoordinator(transactionSettings), CompressionCodec.None, replicas.Contact,
             replicas.RecordTime)
