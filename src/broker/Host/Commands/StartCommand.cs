@@ -1,10 +1,11 @@
+using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 
 namespace Milena.Host.Commands;
 
 /// <summary>Runs a node until it is asked to stop.</summary>
-public sealed class StartCommand(IReadOnlyList<NodeModule> modules) : ICommand
+public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : ICommand
 {
     public const string Word = "start";
 
@@ -31,11 +32,26 @@ public sealed class StartCommand(IReadOnlyList<NodeModule> modules) : ICommand
         {
             if (served.IsFirst)
             {
-                await terminal.Output.WriteLineAsync(StartupBanner.Of(served.Node, served.Health));
+                await PrintBannerAsync(served, terminal);
                 _ = StartupMemory.ReleaseLaterAsync(stopping);
             }
 
             return null;
         }, Stopping);
     }
+
+    private static async Task PrintBannerAsync(NodeRun.Served served, Terminal terminal)
+    {
+        try
+        {
+            await terminal.Output.WriteLineAsync(StartupBanner.Of(served.Node, served.Health));
+        }
+        catch (IOException error)
+        {
+            BannerLost(served.Node.Context.Log, error.Message);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The node is ready, but cannot write to standard output: {Reason}")]
+    private static partial void BannerLost(ILogger log, string reason);
 }

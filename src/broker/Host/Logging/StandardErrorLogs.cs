@@ -58,6 +58,9 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
     private sealed class Lines(string category, LogLevels.Logger least, TimeProvider time, LogFormat format, ILogger? also) : ILogger
     {
+        private static readonly Lock Writing = new();
+        private static long _lostLines;
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
@@ -65,15 +68,55 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (IsEnabled(logLevel))
+            if (!IsEnabled(logLevel))
             {
-                var (now, message, cause) = (time.GetUtcNow(), formatter(state, exception), Cause(exception));
-                Console.Error.WriteLine(format == LogFormat.Json
-                    ? JsonLogLine.Of(now, logLevel, category, message, state, cause)
-                    : $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: "
-                        + $"{message.ReplaceLineEndings(" ")}{(cause is null ? "" : $": {cause}")}");
-                also?.Log(logLevel, eventId, state, exception, formatter);
+                return;
             }
+
+            try
+            {
+                WriteLine(FormatLine(logLevel, formatter(state, exception), state, Cause(exception)));
+            }
+            catch (Exception error) when (IsFailedWrite(error))
+            {
+                // The work that logs must go on. The next line that can be written reports the loss.
+                Interlocked.Increment(ref _lostLines);
+            }
+
+            also?.Log(logLevel, eventId, state, exception, formatter);
+        }
+
+        /// <summary>.NET reports a file at its size limit as an argument out of range.</summary>
+        private static bool IsFailedWrite(Exception error) =>
+            error is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or OutOfMemoryException;
+
+        private void WriteLine(string line)
+        {
+            lock (Writing)
+            {
+                var lost = Volatile.Read(ref _lostLines);
+                if (lost > 0)
+                {
+                    // The last write may have ended within a line.
+                    var report = FormatLine(LogLevel.Warning, $"{lost} lines of this log could not be written", state: null, cause: null);
+                    Console.Error.WriteLine(Environment.NewLine + report);
+                    Interlocked.Add(ref _lostLines, -lost);
+                }
+
+                Console.Error.WriteLine(line);
+            }
+        }
+
+        private string FormatLine(LogLevel logLevel, string message, object? state, string? cause)
+        {
+            var now = time.GetUtcNow();
+            if (format == LogFormat.Json)
+            {
+                return JsonLogLine.Of(now, logLevel, category, message, state, cause);
+            }
+
+            var line = $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: {message.ReplaceLineEndings(" ")}";
+            return cause is null ? line : $"{line}: {cause}";
         }
     }
 }
