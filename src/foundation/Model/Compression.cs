@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using ZstdSharp;
+using ZstdSharp.Unsafe;
 
 namespace Milena.Model;
 
@@ -95,8 +96,7 @@ public static class Compression
         {
             (error, reason) = (ErrorCode.MessageTooLarge, tooLarge.Message);
         }
-        // The codecs' own exceptions are how they say that a client's bytes are bad.
-        catch (Exception bad) when (bad is InvalidDataException or ZstdException or ArgumentException or IOException or InvalidOperationException)
+        catch (Exception bad) when (IsCausedByPayload(bad))
         {
             reason = $"Undecodable {codec} payload: {bad.Message}";
         }
@@ -134,6 +134,14 @@ public static class Compression
                 throw new ArgumentOutOfRangeException(nameof(codec));
         }
     }
+
+    private static bool IsCausedByPayload(Exception error) => error switch
+    {
+        // The codec's assembly could not be loaded.
+        FileNotFoundException or FileLoadException => false,
+        ZstdException zstd => zstd.Code != ZSTD_ErrorCode.ZSTD_error_memory_allocation,
+        _ => error is InvalidDataException or ArgumentException or IOException or InvalidOperationException,
+    };
 
     private static string CopyPlain(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
