@@ -129,10 +129,12 @@ public sealed class KafkaListener : IAsyncDisposable
 
     private async Task AcceptAsync()
     {
+        var reserve = _settings.IsForBrokers ? DescriptorReserve.Minimum : DescriptorReserve.Full;
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
+                await DescriptorReserve.RestoreAsync(reserve, _stopping.Token);
                 var socket = await _listener.AcceptAsync(_stopping.Token);
                 if (_settings.IsForBrokers || await HasPlaceAsync())
                 {
@@ -200,7 +202,7 @@ public sealed class KafkaListener : IAsyncDisposable
     {
         try
         {
-            var loop = EventLoop.IsSupported && !_settings.UsesPortableSockets ? EventLoop.Next() : null;
+            var loop = ChooseEventLoop();
             var socket = new ClientSocket(accepted, loop, _time);
             return (_settings.Tls is null ? socket : new TlsSocket(socket), loop);
         }
@@ -208,6 +210,25 @@ public sealed class KafkaListener : IAsyncDisposable
         {
             NetworkLog.Lost(_log, _name, "unknown", e.Message);
             accepted.Dispose();
+            return null;
+        }
+    }
+
+    /// <returns>Null to serve the connection on the thread pool.</returns>
+    private EventLoop? ChooseEventLoop()
+    {
+        if (!EventLoop.IsSupported || _settings.UsesPortableSockets)
+        {
+            return null;
+        }
+
+        try
+        {
+            return EventLoop.Next();
+        }
+        catch (Exception e) when (e is SocketException or OutOfMemoryException)
+        {
+            // The system has no descriptor or thread for another loop. A later connection tries again.
             return null;
         }
     }

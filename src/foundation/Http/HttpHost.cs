@@ -107,6 +107,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         });
         builder.Services.Configure<SocketTransportOptions>(
             options => options.CreateBoundListenSocket = endPoint => sockets.First(socket => endPoint.Equals(socket.LocalEndPoint)));
+        ReserveKeepingTransport.AddTo(builder.Services, api);
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new LargeBlocks());
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(RequestTraces.WithoutRequestLog(logs));
@@ -251,6 +252,8 @@ public sealed partial class HttpHost : IAsyncDisposable
             {
                 RejectedException rejected => (rejected.Status, rejected.ErrorCode, rejected.Message),
                 BadHttpRequestException bad => (bad.StatusCode, bad.StatusCode, bad.Message),
+                _ when e.IsShortage() => (StatusCodes.Status503ServiceUnavailable, StatusCodes.Status503ServiceUnavailable,
+                    "This node is short of memory, disk space or file descriptors. Try again."),
                 _ => (StatusCodes.Status500InternalServerError, StatusCodes.Status500InternalServerError, "Internal Server Error"),
             };
             if (e is RejectedException && status >= StatusCodes.Status500InternalServerError)

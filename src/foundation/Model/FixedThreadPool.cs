@@ -1,9 +1,12 @@
 namespace Milena.Model;
 
-/// <summary>Starts all workers of .NET's thread pool in advance, so that none inherits the priority of a service thread.</summary>
+/// <summary>
+/// Starts all workers of .NET's thread pool in advance, so that none inherits the priority of a service thread or meets a shortage of threads.
+/// </summary>
 /// <remarks>
 /// The pool starts a missing worker on whichever thread queues work. It still decides how many of the workers run; the others sleep. The limit
-/// rises only while all workers stay busy, because blocked workers could otherwise wait for each other forever.
+/// rises only while all workers stay busy, because blocked workers could otherwise wait for each other forever. It rises only if the system
+/// has threads to give, because .NET ends a process whose pool cannot start a worker.
 /// </remarks>
 internal static class FixedThreadPool
 {
@@ -12,16 +15,31 @@ internal static class FixedThreadPool
 
     private const int SpareWorkers = 16;
 
+    /// <summary>About as many as a node starts beside the pool.</summary>
+    private const int OtherThreads = 32;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
-    /// <returns>False if the runtime's configuration lets workers end, or fixes the limits of the pool.</returns>
-    public static bool TryStart()
+    public static bool HasStarted { get; private set; }
+
+    /// <summary>Call it only in a process that belongs to the node. It does nothing on other systems than Linux.</summary>
+    public static void Start()
+    {
+        if (OperatingSystem.IsLinux() && !HasStarted)
+        {
+            HasStarted = TryStart();
+        }
+    }
+
+    /// <returns>False if threads are short, or the runtime's configuration lets workers end, or fixes the limits of the pool.</returns>
+    private static bool TryStart()
     {
         ThreadPool.GetMinThreads(out var min, out var minPorts);
         ThreadPool.GetMaxThreads(out var max, out var maxPorts);
         var workers = (2 * min) + SpareWorkers;
         if (AppContext.GetData(KeepAliveSetting) is not "-1"
+            || !OwnThreads.CanStart(workers + OtherThreads)
             || !ThreadPool.SetMaxThreads(max, maxPorts)
             || !ThreadPool.SetMinThreads(workers, minPorts))
         {
@@ -62,7 +80,7 @@ internal static class FixedThreadPool
         {
             Thread.Sleep(CheckInterval);
             ThreadPool.GetAvailableThreads(out var available, out _);
-            if (available == 0 && wasExhausted)
+            if (available == 0 && wasExhausted && OwnThreads.CanStart(Environment.ProcessorCount))
             {
                 ThreadPool.GetMaxThreads(out var max, out var maxPorts);
                 ThreadPool.SetMaxThreads(max + Environment.ProcessorCount, maxPorts);

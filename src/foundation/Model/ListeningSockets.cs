@@ -77,6 +77,9 @@ internal sealed class ListeningSockets : IDisposable
         }
     }
 
+    /// <summary>Binds the same addresses and port, after these sockets were closed.</summary>
+    public ListeningSockets BindAgain() => Bind(_sockets.Length > 1 ? new BothLoopbacksEndPoint(EndPoint.Port) : EndPoint);
+
     /// <summary>The next connection of any socket. Allows one call at a time, each with the same token.</summary>
     public async Task<Socket> AcceptAsync(CancellationToken cancellationToken)
     {

@@ -25,7 +25,7 @@ internal static partial class ServicePriority
     private static volatile bool _isLowered;
 
     /// <summary>Call it before the first service starts, and only in a process that belongs to the node.</summary>
-    public static void Lower() => _isLowered = _isLowered || !OperatingSystem.IsLinux() || FixedThreadPool.TryStart();
+    public static void Lower() => _isLowered = !OperatingSystem.IsLinux() || FixedThreadPool.HasStarted;
 
     /// <summary>If the system refuses, the thread competes with the broker's as an equal.</summary>
     public static void ApplyToCurrentThread()

@@ -11,7 +11,8 @@ internal static class ServiceThreads
     /// <summary>Awaits a task without throwing. <see cref="ConfigureAwaitOptions.SuppressThrowing"/> alone continues on the thread pool.</summary>
     public const ConfigureAwaitOptions SuppressThrowing = ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
-    private static readonly Lazy<ServiceThreadPool> Pool = new(() => new ServiceThreadPool());
+    private static ServiceThreadPool? _pool;
+    private static object? _poolLock;
 
     public static TaskScheduler Scheduler { get; } = new PoolScheduler();
 
@@ -19,6 +20,9 @@ internal static class ServiceThreads
 
     /// <summary>The service threads if the caller runs on one, or else the thread pool.</summary>
     public static TaskScheduler Inherited => IsCurrent ? Scheduler : TaskScheduler.Default;
+
+    /// <summary>Not a <see cref="Lazy{T}"/>, which would remember that the pool's first thread could not start.</summary>
+    private static ServiceThreadPool Pool => LazyInitializer.EnsureInitialized(ref _pool, ref _poolLock, static () => new ServiceThreadPool());
 
     /// <summary>As <c>Task.Run</c>, on a service thread.</summary>
     public static Task Run(Func<Task> work, CancellationToken cancellation = default) => Scheduler.Run(work, cancellation);
@@ -46,7 +50,7 @@ internal static class ServiceThreads
 
     private sealed class PoolScheduler : TaskScheduler
     {
-        protected override void QueueTask(Task task) => Pool.Value.Post(queued => TryExecuteTask((Task)queued!), task);
+        protected override void QueueTask(Task task) => Pool.Post(queued => TryExecuteTask((Task)queued!), task);
 
         protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
 

@@ -91,8 +91,25 @@ internal sealed record SupervisedLoop
     public Task StartThread(string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
     {
         var loop = new Task(() => Run(body, stopping), TaskCreationOptions.RunContinuationsAsynchronously);
-        new Thread(() => loop.RunSynchronously(TaskScheduler.Default)) { IsBackground = true, Name = name, Priority = priority }.Start();
-        return loop;
+        try
+        {
+            new Thread(() => loop.RunSynchronously(TaskScheduler.Default)) { IsBackground = true, Name = name, Priority = priority }.Start();
+            return loop;
+        }
+        catch (OutOfMemoryException noThread) when (!IsFinal(noThread))
+        {
+            Log!(noThread, MaxBackoff);
+            return StartLaterAsync();
+        }
+
+        async Task StartLaterAsync()
+        {
+            await Task.Delay(MaxBackoff, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!stopping.IsCancellationRequested)
+            {
+                await StartThread(name, body, stopping, priority).ConfigureAwait(false);
+            }
+        }
     }
 
     private void Run(Action body, CancellationToken stopping)

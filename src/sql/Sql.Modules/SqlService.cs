@@ -46,6 +46,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
+        _ending = null;
         Server = await SqlServer.BindAsync(listen, ForThisNode(ReadOptions()), Node.Logs, Node.Http.Security);
         _client = Node.CreateClient(Name);
         Server.Open(_client, schemas.Current(), schemas.Current);

@@ -79,6 +79,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         const int Spare = 50;
         while (true)
         {
+            await DescriptorReserve.RestoreAsync(DescriptorReserve.Full, _stopping.Token);
             var socket = await _sockets.AcceptAsync(_stopping.Token);
             if (_connections.Count >= Limits.MaxConnections + Spare)
             {

@@ -23,6 +23,7 @@ public static class NodeRun
         Func<Served, CancellationToken, Task<IAsyncDisposable?>> serve,
         CancellationToken stopping = default)
     {
+        FixedThreadPool.Start();
         if (configuration is { Remote: null, Addresses.Count: > 0 })
         {
             ServicePriority.Lower();
@@ -51,6 +52,7 @@ public static class NodeRun
                 health?.Node = null;
                 health?.Metrics = null;
                 await using var node = await starter.StartNodeAsync(stop.Token);
+                using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category));
                 health?.Node = node.Health;
                 health?.Metrics = node.Metrics;
                 using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);

@@ -31,11 +31,7 @@ internal static class LdapRelay
             listener.Start(1);
             var port = ((IPEndPoint)listener.LocalEndpoint).Port;
             limit.CancelAfter(settings.ReadTimeout);
-            var working = Task.Factory.StartNew(
-                () => work(port, () => limit.CancelAfter(settings.ReadTimeout)),
-                CancellationToken.None,
-                TaskCreationOptions.LongRunning,
-                TaskScheduler.Default);
+            var working = OwnThreads.Run(() => work(port, () => limit.CancelAfter(settings.ReadTimeout)));
             await RelayAsync(listener, far, working, limit.Token);
             return await working;
         }

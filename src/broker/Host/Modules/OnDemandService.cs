@@ -8,11 +8,17 @@ namespace Milena.Host.Modules;
 
 /// <summary>Binds a port at the node's start, and loads its server at the first connection, or once its <see cref="WorkTopic"/> exists.</summary>
 /// <remarks>
-/// Connections wait until the server is loaded. If that fails after the node's start, the port closes, the readiness probe warns, and the node runs
-/// on. Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their assemblies.
+/// Connections wait until the server is loaded. After the node's start, a shortage postpones the load. With any other failure, the port closes, the
+/// readiness probe warns, and the node runs on.
+/// Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their assemblies.
 /// </remarks>
 public abstract partial class OnDemandService(NodeContext node, ServicePort port) : INodeService, IServiceEndpoint, IHealthCheck
 {
+    /// <summary>The loader, the web server's timer, and the first two service threads.</summary>
+    private const int ThreadsOfLoad = 4;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>Bounds the wait for a connection on systems where closing the socket does not end it.</summary>
     private static readonly TimeSpan SelectTimeout = TimeSpan.FromSeconds(1);
 
@@ -20,6 +26,10 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     private volatile ListeningSockets? _sockets;
     private volatile Task? _loading;
     private volatile string? _failure;
+    private volatile bool _isEnding;
+
+    /// <summary>Whether <see cref="StartServerAsync"/> was called, so that there may be something to stop.</summary>
+    private volatile bool _hasServer;
 
     public abstract string Name { get; }
 
@@ -73,10 +83,12 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     {
         lock (_gate)
         {
-            // Loading takes long without a pause, so it gets a thread: the broker needs those of the pool.
-            return _sockets is null
-                ? Task.CompletedTask
-                : _loading ??= Task.Factory.StartNew(TryServeAsync, default, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
+            if (_sockets is null)
+            {
+                return Task.CompletedTask;
+            }
+
+            return _loading ??= SupervisedLoop.Ends(GiveUp).Start(LoadWhenPossibleAsync, CancellationToken.None);
         }
     }
 
@@ -89,7 +101,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     public Task KillAsync() => EndAsync(KillServerAsync);
 
-    /// <summary>Called at most once.</summary>
+    /// <summary>Called again only if it has met a shortage, and after <see cref="StopServerAsync"/>.</summary>
     /// <param name="listen">A server that binds it takes over the sockets of the port.</param>
     protected abstract Task StartServerAsync(IPEndPoint listen);
 
@@ -131,29 +143,84 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         }
     }
 
-    private async Task TryServeAsync()
+    private async Task LoadWhenPossibleAsync()
+    {
+        while (!_isEnding)
+        {
+            // Check first, because .NET remembers some failures of code that runs for the first time.
+            var shortage = FindShortage() ?? await TryLoadAsync();
+            if (shortage is null)
+            {
+                _failure = null;
+                return;
+            }
+
+            if (shortage != _failure)
+            {
+                LoadPostponed(node.Log, port.Noun, shortage);
+            }
+
+            _failure = shortage;
+            await Task.Delay(RetryInterval);
+        }
+    }
+
+    private static string? FindShortage()
+    {
+        if (!DescriptorReserve.TryRestore(DescriptorReserve.Full))
+        {
+            return "File descriptors are short.";
+        }
+
+        return OwnThreads.CanStart(ThreadsOfLoad) ? null : "Threads are short.";
+    }
+
+    /// <returns>The shortage that has failed the load; null if the server runs.</returns>
+    private async Task<string?> TryLoadAsync()
     {
         try
         {
-            await ServeAsync();
+            if (_hasServer)
+            {
+                await UndoFailedLoadAsync();
+            }
+
+            // Loading takes long without a pause, so it gets a thread: the broker needs those of the pool.
+            await OwnThreads.Run(ServeAsync).Unwrap();
+            return null;
         }
-        catch (Exception e)
+        catch (Exception error) when (error.IsShortage())
         {
-            _failure = e.Message;
-            NotLoaded(node.Log, port.Noun, e);
+            return error.GetBaseException().Message;
         }
+    }
+
+    private async Task UndoFailedLoadAsync()
+    {
+        var address = Address;
+        await StopServerAsync();
+        _sockets = _sockets!.BindAgain();
+        Address = address;
+        _hasServer = false;
+    }
+
+    private void GiveUp(Exception error)
+    {
+        Address = null;
+        _failure = error.Message;
+        NotLoaded(node.Log, port.Noun, error);
     }
 
     private async Task ServeAsync()
     {
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _hasServer = true;
         try
         {
             await StartServerAsync(new BoundEndPoint(_sockets!, ready.Task));
         }
         catch
         {
-            Address = null;
             _sockets!.Dispose();
             throw;
         }
@@ -167,18 +234,24 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     {
         lock (_gate)
         {
-            if (_loading is null)
-            {
-                Address = null;
-                Interlocked.Exchange(ref _sockets, null)?.Dispose();
-                return;
-            }
+            _isEnding = true;
+            _loading ??= Task.CompletedTask;
         }
 
         // The node's start has thrown that failure already.
         await _loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await endServer();
+        if (_hasServer)
+        {
+            await endServer();
+            return;
+        }
+
+        Address = null;
+        Interlocked.Exchange(ref _sockets, null)?.Dispose();
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "This node loads the {Api} when a shortage has ended: {Reason}")]
+    private static partial void LoadPostponed(ILogger log, string api, string reason);
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The {Api} failed to load. This node runs without it until its next start")]
     private static partial void NotLoaded(ILogger log, string api, Exception cause);

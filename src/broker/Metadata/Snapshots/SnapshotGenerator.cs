@@ -46,7 +46,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         {
             if (!_stopped && _writing.IsCompleted && _schedule.IsDue(_clock.Now, _log.BytesSinceSnapshot))
             {
-                _writing = Task.Factory.StartNew(Write, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                _writing = OwnThreads.Run(Write);
             }
         }
     }

@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Storage;
 
 /// <summary>The files that the logs on a disk keep open. If there are too many, files not used recently are closed until their next use.</summary>
@@ -47,6 +49,9 @@ public sealed class OpenFiles(int max)
             {
             }
         }
+
+        // The file stays open in any case: logs may use the reserve.
+        _ = DescriptorReserve.TryRestore(DescriptorReserve.Full);
     }
 
     // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs constant time per file.

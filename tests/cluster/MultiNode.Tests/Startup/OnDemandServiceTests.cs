@@ -114,6 +114,22 @@ public sealed class OnDemandServiceTests
         await Assert.ThrowsAsync<SocketException>(() => client.ConnectAsync(IPAddress.Loopback, port));
     }
 
+    [Fact]
+    public async Task A_load_that_meets_a_shortage_is_repeated_on_the_same_port()
+    {
+        var port = FreePorts.One();
+        await using var cluster = await InProcessCluster.StartedAsync([new BrokenModule()], 1, BrokenModule.Port.Option, $"127.0.0.1:{port}");
+        var service = cluster[1].Context.Get<BrokenService>();
+        service.NextFailure = new InsufficientMemoryException();
+
+        await service.LoadAsync().InTime();
+
+        Assert.Equal(port, service.Address?.Port);
+        Assert.Empty(await service.FindWarningsAsync(Wait.Timeout, CancellationToken.None));
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port);
+    }
+
     private sealed class BrokenModule : NodeModule
     {
         public static ServicePort Port { get; } = new("sample", "sample", 0, "nothing is served");
@@ -127,14 +143,18 @@ public sealed class OnDemandServiceTests
     {
         public TaskCompletionSource Called { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+        public Exception? NextFailure { get; set; } = new IOException("No file.");
+
         public override string Name => "sample";
 
         public override string WorkTopic => "work";
 
         protected override Task StartServerAsync(IPEndPoint listen)
         {
-            Called.SetResult();
-            throw new IOException("No file.");
+            Called.TrySetResult();
+            var failure = NextFailure;
+            NextFailure = null;
+            return failure is null ? Task.CompletedTask : Task.FromException(failure);
         }
     }
 }

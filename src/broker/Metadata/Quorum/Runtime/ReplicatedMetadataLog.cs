@@ -460,7 +460,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             case QuorumOutput.FreezeSnapshot:
                 var part = _part!;
                 _part = null;
-                _freezing = Task.Factory.StartNew(() => Freeze(part), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                _freezing = OwnThreads.Run(() => Freeze(part));
                 break;
             case QuorumOutput.ReplaceLog replace:
                 QuorumEvents.GoesOnFromSnapshot(_environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);

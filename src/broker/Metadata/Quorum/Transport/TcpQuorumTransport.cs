@@ -94,6 +94,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             Socket socket;
             try
             {
+                await DescriptorReserve.RestoreAsync(DescriptorReserve.Minimum, _stopping.Token);
                 socket = await _listener.AcceptAsync(_stopping.Token);
             }
             catch (SocketException)
