@@ -1,4 +1,3 @@
-using System.Buffers;
 using Milena.Model;
 
 namespace Milena.Storage;
@@ -80,7 +79,7 @@ public sealed class LogCopy(Log source, Log target)
     /// <returns>False if the source was truncated meanwhile: the bytes read may not continue the target.</returns>
     private bool TryAppend(LogSlice slice, int truncations)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(slice.Length);
+        var buffer = BytePool.Rent(slice.Length);
         try
         {
             var read = slice.Read(0, buffer.AsSpan(0, slice.Length));
@@ -92,7 +91,7 @@ public sealed class LogCopy(Log source, Log target)
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            BytePool.Return(buffer);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Runtime.CompilerServices;
 using Milena.Model;
 
@@ -129,7 +128,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     {
         // All records of such a batch have the append time, so the batch need not be read.
         if (header.TimestampType == TimestampType.LogAppendTime) return ChooseIn(choice, [], header, fromOffset, timestampMs);
-        var bytes = ArrayPool<byte>.Shared.Rent(header.SizeInBytes);
+        var bytes = BytePool.Rent(header.SizeInBytes);
         try
         {
             var batch = bytes.AsSpan(0, header.SizeInBytes);
@@ -139,7 +138,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(bytes);
+            BytePool.Return(bytes);
         }
     }
 

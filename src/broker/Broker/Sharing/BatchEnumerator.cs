@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Win32.SafeHandles;
 using Milena.Model;
@@ -38,7 +37,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     /// <summary>The headers of the whole batches in a slice, and where these begin in it.</summary>
     public static IEnumerable<(RecordBatchHeader Header, int Position)> HeadersOf(LogSlice slice)
     {
-        var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
+        var chunk = BytePool.Rent(ChunkBytes);
         try
         {
             var (chunkStart, chunkLength) = (0, 0);
@@ -63,7 +62,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(chunk);
+            BytePool.Return(chunk);
         }
     }
 

@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Host.Configuration;
 
 /// <summary>The broker's bounds on memory and batching for which Kafka has no setting.</summary>
@@ -6,9 +8,12 @@ namespace Milena.Host.Configuration;
 public sealed record BrokerLimits(
     long MaxInFlightBytes, long MaxInFlightBytesPerConnection, int MaxInFlightRequests, TimeSpan Gather, long CachedBytes)
 {
+    /// <summary>A request's array may be twice its size, and a full heap fails all other work of the node too.</summary>
+    private static long DefaultMaxInFlightBytes => Math.Min(512L << 20, ServiceMemory.HeapBytes / 8);
+
     /// <exception cref="StartupException">A value does not fit.</exception>
     internal static BrokerLimits Read(IReadOnlyDictionary<string, string> own) => new(
-        own.Number(NodeKeys.MaxInFlightBytes, 512L << 20, 1 << 20, long.MaxValue),
+        own.Number(NodeKeys.MaxInFlightBytes, DefaultMaxInFlightBytes, 1 << 20, long.MaxValue),
         own.Number(NodeKeys.MaxInFlightBytesPerConnection, 64L << 20, 1 << 20, long.MaxValue),
         (int)own.Number(NodeKeys.MaxInFlightRequests, 64, 1, 10_000),
         TimeSpan.FromMilliseconds(own.Number(NodeKeys.GatherMs, 8, 0, 100)),
