@@ -5,6 +5,8 @@ namespace Milena.Faults.Nodes;
 /// <summary>A file system of its own, in memory and small, that can be filled. Needs Linux and the right to mount.</summary>
 public sealed class SmallDisk : IDisposable
 {
+    private const int NoSpaceLeft = 28;
+
     private readonly string _filler;
 
     public SmallDisk(int megabytes)
@@ -27,7 +29,7 @@ public sealed class SmallDisk : IDisposable
         {
             Take(leaveKilobytes);
         }
-        catch (IOException) when (new DriveInfo(Folder).AvailableFreeSpace < (long)leaveKilobytes << 10)
+        catch (IOException error) when (error.HResult == NoSpaceLeft)
         {
             // It is full, which is what was wanted.
         }

@@ -1,0 +1,80 @@
+using Milena.Client;
+using Milena.Faults.Nodes;
+using Milena.Model;
+using Milena.Support;
+using Xunit.Abstractions;
+
+namespace Milena.Faults.Tests.Shortages;
+
+[Trait("Set", "Full")]
+public sealed class NodeShortageTests(ITestOutputHelper output)
+{
+    public static IEnumerable<object[]> Cases =>
+        from resource in Enum.GetValues<ShortResource>()
+        from seed in TestProfile.Seeds(usual: 1, nightly: 4)
+        select new object[] { resource, seed };
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases))]
+    public async Task Each_operation_succeeds_after_a_shortage_and_no_record_is_lost(ShortResource resource, int seed)
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        var random = new Random(seed);
+        using var node = new ConstrainedNode(resource);
+        node.Start();
+        await using var operations = new NodeOperations(node, new Random(seed));
+        try
+        {
+            await operations.PrepareAsync();
+            var ofBroker = operations.OfBroker;
+            random.Shuffle(ofBroker);
+            foreach (var operation in ofBroker.Append(operations.RequestEachServiceAsync))
+            {
+                await RunDuringShortageAsync(node, operation, TimeSpan.FromMilliseconds(random.Next(200, 1200)));
+            }
+
+            await operations.VerifyRecordsAsync().InTime();
+            Assert.DoesNotContain("Could not load", node.Log);
+        }
+        finally
+        {
+            output.WriteLine(node.Log);
+        }
+    }
+
+    [Fact]
+    public async Task A_small_heap_suffices_on_a_host_with_many_cores()
+    {
+        const int Cores = 96;
+        using var node = new NodeProcess();
+        node.Variables["DOTNET_GCHeapHardLimit"] = $"{128 << 20:x}";
+        node.Variables["DOTNET_PROCESSOR_COUNT"] = $"{Cores}";
+        node.Start();
+        var codecs = Enum.GetValues<CompressionCodec>();
+        var nextOffset = 0;
+
+        // Each connection gets the next event loop, and so another thread.
+        for (var connection = 0; connection < Cores; connection++)
+        {
+            await using var client = MilenaClient.Connect(node.Address);
+            await using var producer = client.CreateProducer(new ProducerOptions { Compression = codecs[connection % codecs.Length] });
+            foreach (var bytes in new[] { 900_000, 400_000, 200_000, 100_000 })
+            {
+                var position = await producer.SendAsync("large", key: null, new byte[bytes]);
+                Assert.Equal(nextOffset++, position.Offset);
+            }
+        }
+
+        Assert.DoesNotContain(nameof(OutOfMemoryException), node.Output);
+    }
+
+    private async Task RunDuringShortageAsync(ConstrainedNode node, Func<Task> operation, TimeSpan duration)
+    {
+        output.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {operation.Method.Name}");
+        node.BeginShortage();
+        var running = operation();
+        await Task.WhenAny(running, Task.Delay(duration));
+        node.EndShortage();
+        await running.InTime(operation.Method.Name);
+    }
+}
