@@ -41,6 +41,36 @@ public class WebhookTests
         }
     }
 
+    [Theory]
+    [InlineData("http://page.test", "localhost")]
+    [InlineData("http://page.test", "page.test")]
+    [InlineData("null", "localhost")]
+    public async Task Pages_of_other_sites_cannot_post_by_default(string origin, string host)
+    {
+        await using var source = await StartAsync();
+
+        var response = await SendAsync(source, "/orders", "1", "text/plain", ("Origin", origin), ("Host", host));
+
+        Assert.Equal(HttpStatusCode.Forbidden, response.Status);
+        Assert.Contains("webhook.allowed.origins", response.Body, StringComparison.Ordinal);
+        Assert.Empty(await source.Task.PollAsync(default));
+    }
+
+    [Theory]
+    [InlineData("http://localhost:3000", "webhook.allowed.origins", "")]
+    [InlineData("http://page.test", "webhook.allowed.origins", "http://page.test")]
+    [InlineData("http://page.test", "webhook.allowed.origins", "*")]
+    [InlineData("http://page.test", "webhook.secret", "secret")]
+    public async Task A_page_can_post_if_it_is_local_or_allowed_or_has_the_secret(string origin, string setting, string value)
+    {
+        await using var source = await StartAsync((setting, value));
+
+        var sending = SendAsync(source, "/orders", "1", "text/plain", ("Origin", origin), ("Authorization", "secret"));
+
+        Assert.Single(await source.ReadAsync(1));
+        Assert.Equal(HttpStatusCode.OK, (await sending).Status);
+    }
+
     [Fact]
     public async Task The_response_waits_until_the_record_has_arrived()
     {

@@ -143,6 +143,20 @@ public class SyslogSourceTests
         Assert.Equal([("TCP from 127.0.0.1", "The connection broke after 7 bytes of a message.", 1L)], source.Dropped);
     }
 
+    [Theory]
+    [InlineData("POST", " HTTP/1.1\r\nHost: page.test\r\n\r\n<13>forged\n", 0)]
+    [InlineData("PUT", "", Framing.MaxBytes)]
+    public async Task An_http_request_becomes_no_record(string method, string rest, int length)
+    {
+        await using var source = await Source("TCP").StartAsync();
+        using var sender = new TcpClient("127.0.0.1", _port);
+
+        await sender.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{method} /{rest}".PadRight(length, 'a')));
+
+        Assert.Empty(await source.ReadUntilAsync(read => read.Count > 0 || !source.Dropped.IsEmpty));
+        Assert.Equal([("TCP from 127.0.0.1", "The connection is closed, because it begins with an HTTP request.", 1L)], source.Dropped);
+    }
+
     [Fact]
     public async Task A_port_in_use_is_named()
     {

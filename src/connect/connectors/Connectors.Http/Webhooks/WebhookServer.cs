@@ -99,6 +99,11 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
     private async Task<(int Status, string Message)> TakeAsync(HttpContext context)
     {
         var request = context.Request;
+        if (request.Headers.Origin is [{ } origin] && !settings.AllowsOrigin(origin))
+        {
+            return (403, $"Pages of {origin} may not post. If the site is yours, add it to {WebhookSettings.AllowedOriginsKey}.");
+        }
+
         var path = request.Path.Value ?? "/";
         if (settings.FindTopic(path) is not { } topic)
         {

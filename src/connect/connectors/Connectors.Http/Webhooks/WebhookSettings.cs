@@ -19,7 +19,7 @@ internal enum WebhookProof
 internal sealed record WebhookSettings(
     IPEndPoint Listen, IReadOnlyList<KeyValuePair<string, string>> Topics, WebhookProof Proof, string Secret, string SecretHeader, long MaxBytes,
     int MaxRequests, TimeSpan Timeout,
-    JsonPointer? KeyPointer, IReadOnlyList<string> Headers)
+    JsonPointer? KeyPointer, IReadOnlyList<string> Headers, IReadOnlyList<string> AllowedOrigins)
 {
     public const string ListenKey = "webhook.listen";
     public const string TopicsKey = "webhook.topics";
@@ -31,6 +31,7 @@ internal sealed record WebhookSettings(
     public const string TimeoutKey = "webhook.timeout.ms";
     public const string PointerKey = "webhook.key.pointer";
     public const string HeadersKey = "webhook.headers";
+    public const string AllowedOriginsKey = "webhook.allowed.origins";
 
     public static ConfigDefinition Definition() =>
     [
@@ -53,6 +54,10 @@ internal sealed record WebhookSettings(
         new(SecretHeaderKey, ConfigType.String, "The header with the secret. With Authorization, the word Bearer may stand before it.")
         {
             Default = "Authorization", Group = "Security"
+        },
+        new(AllowedOriginsKey, ConfigType.List, "The web sites whose pages may post: https://shop.example.com, or * for all.")
+        {
+            Default = "", Group = "Security"
         },
         new(MaxBytesKey, ConfigType.Long, "The largest body. Topics take 1 MiB by default.")
         {
@@ -98,7 +103,21 @@ internal sealed record WebhookSettings(
             config.GetInt(MaxRequestsKey),
             config.GetMs(TimeoutKey),
             config.Find(PointerKey) is { Length: > 0 } pointer ? JsonPointer.Parse(pointer) : null,
-            [.. config.GetList(HeadersKey).Where(text => text.Length > 0)]);
+            [.. config.GetList(HeadersKey).Where(text => text.Length > 0)],
+            [.. config.GetList(AllowedOriginsKey).Where(text => text.Length > 0)]);
+    }
+
+    /// <summary>Whether a web page may post. Browsers name its site in every POST, also if the site's name resolves to this port.</summary>
+    public bool AllowsOrigin(string origin)
+    {
+        var reliesOnLoopback = Proof == WebhookProof.None && IPAddress.IsLoopback(Listen.Address);
+        if (!reliesOnLoopback && AllowedOrigins.Count == 0)
+        {
+            return true;
+        }
+
+        var isLocalPage = Uri.TryCreate(origin, UriKind.Absolute, out var site) && site.IsLoopback;
+        return isLocalPage || AllowedOrigins.Contains("*") || AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
     }
 
     /// <returns>Null if no topic is configured for the path.</returns>

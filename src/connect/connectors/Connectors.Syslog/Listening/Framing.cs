@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Text;
 
 namespace Milena.Connectors.Syslog;
 
@@ -58,6 +59,19 @@ internal static class Framing
         message = buffer.Slice(0, Math.Min(buffer.Length, MaxBytes));
         buffer = buffer.Slice(message.End);
         return true;
+    }
+
+    /// <summary>Whether a message is the first line of an HTTP request.</summary>
+    public static bool IsHttpRequestLine(ReadOnlySequence<byte> message)
+    {
+        var words = Encoding.Latin1.GetString(message).Split(' ', 3);
+        if (words is not [_, ['/', ..], ..])
+        {
+            return false;
+        }
+
+        // A long path moves the version into the next message.
+        return message.Length == MaxBytes || words[^1] == "HTTP/1.1\r";
     }
 
     /// <summary>

@@ -148,12 +148,21 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             await using var network = new NetworkStream(connection, ownsSocket: true);
             await using var stream = _tls is null ? (Stream)network : await SecureAsync(network, _tls);
             var reader = PipeReader.Create(stream);
+            var isFirstMessage = true;
             while (true)
             {
                 var read = await reader.ReadAsync(_ending.Token);
                 var buffer = read.Buffer;
                 while (Framing.TryRead(ref buffer, read.IsCompleted, out var message))
                 {
+                    // Any web page can make a browser post to this port, and the lines of the body would become records.
+                    if (isFirstMessage && Framing.IsHttpRequestLine(message))
+                    {
+                        _context.ReportDropped($"TCP from {from}", "The connection is closed, because it begins with an HTTP request.");
+                        return;
+                    }
+
+                    isFirstMessage = false;
                     if (!message.IsEmpty)
                     {
                         await _messages.AddAsync(new Received(message.ToArray(), from, DateTimeOffset.UtcNow), _ending.Token);
