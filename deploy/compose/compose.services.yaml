@@ -28,6 +28,8 @@ x-broker: &broker
 # Every node here is a broker. A cordoned one gets no partitions, and clients on this machine do not see one without the listener HOST.
 x-service: &service
   <<: *cluster
+  # Browsers are served only under localhost, IP addresses and these names, so that a web page cannot use the published ports.
+  MILENA_HTTP_ALLOWED_HOSTS: gateway,processing,host.docker.internal
   KAFKA_CORDONED_LOG_DIRS: "*"
   KAFKA_LISTENERS: PLAINTEXT://0.0.0.0:19092
 

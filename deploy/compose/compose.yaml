@@ -14,6 +14,9 @@ name: deploy
 x-node: &node
   image: ${MILENA_IMAGE:-milena:latest}
   entrypoint: milena
+  environment:
+    # Browsers are served only under localhost, IP addresses and these names, so that a web page cannot use the published ports.
+    MILENA_HTTP_ALLOWED_HOSTS: node1,node2,node3,host.docker.internal
   # Five attempts, because a wrong setting fails every time. The count starts again when a node has run for ten seconds.
   restart: on-failure:5
   stop_grace_period: 60s

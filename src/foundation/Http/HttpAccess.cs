@@ -9,9 +9,15 @@ using Milena.Security.Auditing;
 
 namespace Milena.Http;
 
-/// <summary>The authentication, TLS and auditing of a port.</summary>
+/// <summary>The authentication, TLS, host names and auditing of a port.</summary>
 public sealed record HttpSecurity
 {
+    public const string AllowedHostsSetting = "milena.http.allowed-hosts";
+
+    /// <summary>The host names under which browsers are served, besides the local ones. A leading asterisk matches any text.</summary>
+    /// <remarks>If there are none, only ports on loopback addresses check the name.</remarks>
+    public IReadOnlyList<string> AllowedHosts { get; init; } = [];
+
     /// <summary>Null for a port that lets in every client.</summary>
     public IHttpLogins? Logins { get; init; }
 

@@ -38,6 +38,9 @@ public sealed record PageHosting(Action<IServiceCollection> AddServices, Action<
 {
     /// <summary>Adds middleware before routing and logins; null for none.</summary>
     public Action<IApplicationBuilder>? UseFirst { get; init; }
+
+    /// <summary>The address of the pages at a reverse proxy, whose host name is allowed; null for none.</summary>
+    public Uri? PublicUrl { get; init; }
 }
 
 /// <summary>Endpoint metadata: the media types of a route or group of routes, if they differ from those of the whole API.</summary>

@@ -116,9 +116,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         var application = builder.Build();
         var host = new HttpHost(application, api, limits, logs.CreateLogger("Milena.Http"));
         application.Use((context, next) => host.RespondAsync(context, next));
-        application.Use((context, next) => IsOfOtherSite(context.Request)
-            ? throw new RejectedException(StatusCodes.Status403Forbidden, "Pages of other web sites are not served.")
-            : next(context));
+        var listen = (IPEndPoint)sockets[0].LocalEndPoint!;
+        application.Use(new SiteGuard(listen.Address, api, security ?? new HttpSecurity()).CheckRequestAsync);
         if (api.Pages is null)
         {
             application.Use((context, next) => HttpPaths.KeepEncodedAsync(context, next));
@@ -297,16 +296,6 @@ public sealed partial class HttpHost : IAsyncDisposable
         (context.Response.StatusCode, context.Response.ContentType) = (status, "text/plain; charset=utf-8");
         return context.Response.WriteAsync(message, context.RequestAborted);
     }
-
-    /// <summary>
-    /// Whether the request comes from another site's page, in a browser that can reach this port. Such a page could make changes here, and read
-    /// everything that a WebSocket sends.
-    /// </summary>
-    /// <remarks>
-    /// Browsers send the Origin header when they post or open a WebSocket; other programs send none. A proxy must forward the original Host header.
-    /// </remarks>
-    private static bool IsOfOtherSite(HttpRequest request) =>
-        request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out var site) || site.Authority != request.Host.Value);
 
     /// <summary>Serves HEAD like GET, because load balancers use it for health checks. Kestrel then sends only the headers.</summary>
     private static async Task RespondToHeadAsync(HttpContext context, RequestDelegate next)

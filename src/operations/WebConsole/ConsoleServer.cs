@@ -35,7 +35,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         logs ??= NullLoggerFactory.Instance;
         var signOn = sso is null ? null : new SingleSignOn(sso, security?.Logins ?? throw new ArgumentNullException(nameof(security)), logs);
         server._host = await HttpHost.StartAsync(
-            listen, ConsolePages.Api(server._cluster, listen.Address, security?.Logins, signOn), logs, security: security);
+            listen, ConsolePages.Api(server._cluster, security?.Logins, signOn), logs, security: security);
         return server;
     }
 

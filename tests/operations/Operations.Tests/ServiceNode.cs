@@ -67,7 +67,8 @@ public sealed class ServiceNode : IAsyncDisposable
                 .. ports.SelectMany(port => new[] { port.Option, AnyPort }),
                 .. Defaults.Concat(settings).SelectMany(setting => new[] { "--set", setting }),
             ]);
-        var health = await HealthEndpoints.StartAsync(cluster[1].Context.Configuration.MetricsListen!, NullLoggerFactory.Instance);
+        var configuration = cluster[1].Context.Configuration;
+        var health = await HealthEndpoints.StartAsync(configuration.MetricsListen!, configuration.Http.AllowedHosts, NullLoggerFactory.Instance);
         return new ServiceNode(cluster, health);
     }
 

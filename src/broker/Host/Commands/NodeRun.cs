@@ -45,7 +45,9 @@ public static class NodeRun
 
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-            await using var health = configuration.MetricsListen is { } metrics ? await HealthEndpoints.StartAsync(metrics, logs) : null;
+            await using var health = configuration.MetricsListen is { } metrics
+                ? await HealthEndpoints.StartAsync(metrics, configuration.Http.AllowedHosts, logs)
+                : null;
             var starter = new NodeStarter(configuration, logs);
             while (true)
             {

@@ -1,3 +1,4 @@
+using System.Text;
 using Milena.Settings;
 
 namespace Milena.Host.Configuration;
@@ -6,6 +7,9 @@ namespace Milena.Host.Configuration;
 /// <param name="Authentication">How clients may log in: <c>basic</c>, <c>bearer</c> or both. Empty where they need not.</param>
 public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool HasTls)
 {
+    /// <inheritdoc cref="Http.HttpSecurity.AllowedHosts"/>
+    public IReadOnlyList<string> AllowedHosts { get; init; } = [];
+
     /// <exception cref="StartupException">A value does not fit.</exception>
     public static HttpSettings Read(IReadOnlyDictionary<string, string> own)
     {
@@ -17,9 +21,31 @@ public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool Has
             schemes.Clear();
         }
 
-        return schemes.Find(scheme => scheme is not ("basic" or "bearer")) is { } unknown
-            ? throw new StartupException(
-                $"'{unknown}' is no value for {NodeKeys.HttpAuthentication}: it takes basic, bearer, or both with a comma in between.")
-            : new HttpSettings(schemes, own.Flag(NodeKeys.HttpTls, false));
+        if (schemes.Find(scheme => scheme is not ("basic" or "bearer")) is { } unknown)
+        {
+            throw new StartupException(
+                $"'{unknown}' is no value for {NodeKeys.HttpAuthentication}: it takes basic, bearer, or both with a comma in between.");
+        }
+
+        var hosts = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.HttpAllowedHosts, "")).ToList();
+        if (hosts.Find(host => !IsHostPattern(host)) is { } invalid)
+        {
+            throw new StartupException(
+                $"'{invalid}' is no value for {NodeKeys.HttpAllowedHosts}: it takes ASCII host names without a scheme or port, "
+                + "such as milena.example.com or *.example.com, or * for all.");
+        }
+
+        return new HttpSettings(schemes, own.Flag(NodeKeys.HttpTls, false)) { AllowedHosts = hosts };
+    }
+
+    private static bool IsHostPattern(string pattern)
+    {
+        if (pattern == "*")
+        {
+            return true;
+        }
+
+        var name = pattern.StartsWith("*.", StringComparison.Ordinal) ? pattern[2..] : pattern;
+        return Ascii.IsValid(name) && Uri.CheckHostName(name) != UriHostNameType.Unknown;
     }
 }

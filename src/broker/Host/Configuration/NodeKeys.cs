@@ -57,6 +57,7 @@ public static class NodeKeys
     public const string HttpAuthentication = "milena.http.authentication";
 
     public const string HttpTls = "milena.http.tls";
+    public const string HttpAllowedHosts = Http.HttpSecurity.AllowedHostsSetting;
 
     /// <summary>The topic for audit events. Without it, nothing is audited.</summary>
     public const string AuditTopic = "milena.audit.topic";
@@ -69,7 +70,7 @@ public static class NodeKeys
         AddScram, ReleaseVersion, Features, ClusterId, ServiceMemory,
         NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig, PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
-        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, AuditTopic, AuditEvents,
+        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts, AuditTopic, AuditEvents,
         .. DurabilitySettings.Keys,
     ];
 }

@@ -38,14 +38,19 @@ public sealed class HealthEndpoints : IAsyncDisposable
     public Uri Address => _host.Address;
 
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
-    public static async Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs)
+    public static Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs) => StartAsync(listen, [], logs);
+
+    /// <param name="allowedHosts">See <see cref="HttpSecurity.AllowedHosts"/>.</param>
+    /// <exception cref="StartupException">The address cannot be listened on.</exception>
+    internal static async Task<HealthEndpoints> StartAsync(HostPort listen, IReadOnlyList<string> allowedHosts, ILoggerFactory logs)
     {
+        var security = new HttpSecurity { AllowedHosts = allowedHosts };
         var paths = new HealthPaths();
         // Probes send and accept all kinds of media types, and look at the status alone.
         var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync)) { IsOfBroker = true };
         try
         {
-            return new HealthEndpoints(paths, await HttpHost.StartAsync(listen.ToEndPoint(), api, logs, Limits));
+            return new HealthEndpoints(paths, await HttpHost.StartAsync(listen.ToEndPoint(), api, logs, Limits, security));
         }
         catch (IOException e)
         {

@@ -77,8 +77,10 @@ public sealed class NodeHttp
         }
 
         var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
-        Security = _logins is null && _tls is null && audit is null ? null : new HttpSecurity
+        var hasDefaults = _logins is null && _tls is null && audit is null && configuration.Http.AllowedHosts.Count == 0;
+        Security = hasDefaults ? null : new HttpSecurity
         {
+            AllowedHosts = configuration.Http.AllowedHosts,
             Logins = _logins,
             MaxSession = TimeSpan.FromMilliseconds(Math.Clamp(sessionMs, 0, int.MaxValue)),
             Tls = _tls is null ? null : OptionsFor,

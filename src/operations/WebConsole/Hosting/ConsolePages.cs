@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Components.Server;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
@@ -19,10 +18,9 @@ internal static class ConsolePages
 {
     private const int MaxMessageLength = 1 << 20;
 
-    /// <param name="listen">The address that the console is served at.</param>
     /// <param name="logins">Null where the console asks for no login.</param>
     /// <param name="sso">Null without single sign-on.</param>
-    public static HttpApi Api(ConsoleCluster cluster, IPAddress listen, IHttpLogins? logins, SingleSignOn? sso) => new("console", [], routes =>
+    public static HttpApi Api(ConsoleCluster cluster, IHttpLogins? logins, SingleSignOn? sso) => new("console", [], routes =>
     {
         EmbeddedFiles.Map(routes);
         Logout.Map(routes, logins?.Challenges ?? []);
@@ -70,9 +68,10 @@ internal static class ConsolePages
                 application.UseAntiforgery();
             })
         {
+            PublicUrl = sso?.Url,
             UseFirst = application =>
             {
-                application.Use(new BrowserGuard(listen, sso?.Url).CheckAsync);
+                application.Use(SecurityHeaders.AddHeadersAsync);
                 application.Use(Logout.DropEmptyLoginAsync).Use((context, next) => TakeClusterAsync(cluster, context, next));
                 sso?.Use(application);
             },

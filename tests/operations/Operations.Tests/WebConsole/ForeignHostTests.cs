@@ -1,0 +1,162 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Milena.Connect.Modules;
+using Milena.Data.Modules;
+using Milena.Host.Configuration;
+using Milena.Host.Modules;
+using Milena.Http;
+using Milena.Operations.Modules.Consoles;
+using Milena.Sql.Modules;
+using Milena.Support;
+
+namespace Milena.Operations.Tests.WebConsole;
+
+/// <summary>A web site can make its own name resolve to a node's address. Its pages must not reach any HTTP service that way.</summary>
+[Trait("Set", "Full")]
+public sealed class ForeignHostTests
+{
+    private const string Setting = "milena.http.allowed-hosts";
+    private const string Foreign = "page.test";
+    private const string Browser = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
+
+    private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Timeout };
+    private static readonly ServicePort[] Ports = [RegistryModule.Port, RestModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
+
+    /// <summary>The headers of one request in each line.</summary>
+    private static readonly string[] PageRequests =
+    [
+        Browser,
+        "Origin: http://page.test",
+        "Origin: http://page.test | Connection: Upgrade | Upgrade: websocket | Sec-WebSocket-Version: 13",
+        "Sec-Fetch-Site: same-origin | Sec-Fetch-Mode: cors",
+        "User-Agent: node | Accept-Language: * | Accept-Encoding: gzip, deflate",
+        "User-Agent: curl/8.5.0 | Accept-Language: | Accept-Encoding: gzip, deflate",
+        "User-Agent: curl/8.5.0 | Accept-Language: en | Accept-Encoding: identity | Range: bytes=0-",
+        "Origin: http://page.test | X-Forwarded-Proto: https | X-Forwarded-Host: localhost",
+        "Origin: https://page.test",
+    ];
+
+    private static readonly string[] OtherRequests =
+    [
+        "",
+        "User-Agent: Prometheus/3.0.0 | Accept-Encoding: gzip",
+        "User-Agent: python-requests/2.32.0 | Accept-Encoding: gzip, deflate",
+        "User-Agent: Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1",
+        "User-Agent: node | Accept-Language: * | Accept-Encoding: gzip, deflate | Sec-Fetch-Mode: cors",
+        $"{Browser} | X-Forwarded-Proto: https | Sec-Fetch-Site: none",
+        $"{Browser} | X-Forwarded-Proto: https | Origin: https://page.test",
+    ];
+
+    [Fact]
+    public async Task Every_service_of_a_default_node_refuses_pages_under_a_foreign_name_and_the_apis_serve_programs()
+    {
+        await using var node = await ServiceNode.StartAsync(Ports);
+        foreach (var url in ListUrls(node))
+        {
+            foreach (var headers in PageRequests)
+            {
+                await ExpectAsync(HttpStatusCode.Forbidden, url, Foreign, headers);
+            }
+
+            foreach (var host in new[] { "localhost:1", "LOCALHOST.", "shop.localhost", "127.0.0.1", "[::1]:1" })
+            {
+                await ExpectAsync(HttpStatusCode.OK, url, host, Browser);
+            }
+
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "localhost.page.test", Browser);
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "127.0.0.1.page.test", Browser);
+        }
+
+        foreach (var url in ListUrls(node).Where(url => url != node.Console))
+        {
+            foreach (var headers in OtherRequests)
+            {
+                await ExpectAsync(HttpStatusCode.OK, url, Foreign, headers);
+            }
+        }
+
+        await ExpectAsync(HttpStatusCode.Forbidden, new Uri(node.Sql, "/info"), Foreign, Browser, HttpVersion.Version20);
+        await ExpectAsync(HttpStatusCode.OK, new Uri(node.Sql, "/info"), Foreign, "", HttpVersion.Version20);
+    }
+
+    [Fact]
+    public async Task The_setting_allows_names_on_every_service()
+    {
+        await using var node = await ServiceNode.StartAsync(Ports, $"{Setting}=Milena.test, *.shop.test");
+        foreach (var url in ListUrls(node))
+        {
+            await ExpectAsync(HttpStatusCode.OK, url, "milena.test:80", Browser);
+            await ExpectAsync(HttpStatusCode.OK, url, "data.shop.test", "Origin: http://data.shop.test");
+            await ExpectAsync(HttpStatusCode.Forbidden, url, "workshop.test", Browser);
+        }
+    }
+
+    [Fact]
+    public async Task An_api_with_authentication_asks_for_credentials_under_any_name()
+    {
+        await using var node = await ServiceNode.StartAsync([RegistryModule.Port], "milena.http.authentication=basic");
+
+        await ExpectAsync(HttpStatusCode.Unauthorized, node.Registry, Foreign, Browser);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(null, "*")]
+    [InlineData(typeof(RejectedException), "localhost")]
+    public async Task A_port_on_all_addresses_checks_names_only_with_the_setting(Type? expectedError, params string[] allowed)
+    {
+        var guard = new SiteGuard(IPAddress.Any, new HttpApi("test", [], _ => { }), new HttpSecurity { AllowedHosts = allowed });
+        var context = new DefaultHttpContext();
+        context.Request.Headers.Host = Foreign;
+        context.Request.Headers.Origin = $"http://{Foreign}";
+
+        var error = await Xunit.Record.ExceptionAsync(() => guard.CheckRequestAsync(context, _ => Task.CompletedTask));
+
+        Assert.Equal(expectedError, error?.GetType());
+    }
+
+    [Theory]
+    [InlineData("http://milena.test")]
+    [InlineData("milena.test:8081")]
+    [InlineData("*shop.test")]
+    [InlineData("*.")]
+    public void A_value_that_is_no_host_name_stops_the_start(string value)
+    {
+        var error = Assert.Throws<StartupException>(() => HttpSettings.Read(new Dictionary<string, string> { [Setting] = value }));
+
+        Assert.Contains(Setting, error.Message, StringComparison.Ordinal);
+    }
+
+    private static Uri[] ListUrls(ServiceNode node) =>
+    [
+        new(node.Registry, "/subjects"),
+        new(node.Node.AddressOf(RestModule.Port)!, "/topics"),
+        node.Connect,
+        new(node.Sql, "/info"),
+        new(node.Health, "/drain"),
+        node.Console,
+    ];
+
+    private static async Task ExpectAsync(HttpStatusCode expected, Uri url, string host, string headers, Version? version = null)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, url)
+        {
+            Headers = { Host = host },
+            Version = version ?? HttpVersion.Version11,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        foreach (var header in headers.Split('|', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var parts = header.Split(':', 2, StringSplitOptions.TrimEntries);
+            Assert.True(request.Headers.TryAddWithoutValidation(parts[0], parts[1]));
+        }
+
+        using var response = await Client.SendAsync(request);
+        var body = await response.Content.ReadAsStringAsync();
+        Assert.True(response.StatusCode == expected, $"{url} as {host} with [{headers}]: {response.StatusCode} instead of {expected}. {body}");
+        if (expected == HttpStatusCode.Forbidden)
+        {
+            Assert.Contains(Setting, body, StringComparison.Ordinal);
+        }
+    }
+}
