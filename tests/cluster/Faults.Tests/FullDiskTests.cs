@@ -1,3 +1,4 @@
+using Milena.Client;
 using Milena.Faults.Nodes;
 using Milena.Model;
 using Milena.Protocol;
@@ -87,6 +88,47 @@ public sealed class FullDiskTests
         client.CreateTopic("later");
         Assert.Equal(ErrorCode.None, Produce(client, 0));
         Assert.Equal(2, EndOffset(client, 0));
+    }
+
+    [SkippableFact]
+    public void A_node_that_starts_on_a_full_disk_waits_for_space()
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        using var disk = new SmallDisk(megabytes: 40);
+        using var node = new NodeProcess { OnLine = FreeWhenNodeWaits };
+        disk.Fill(leaveKilobytes: 0);
+
+        node.Start("--data", Path.Combine(disk.Folder, "data"));
+
+        using var client = new WireClient("127.0.0.1", node.Port);
+        client.CreateTopic(Topic);
+        Assert.Equal(ErrorCode.None, Produce(client, 0));
+
+        void FreeWhenNodeWaits(string line)
+        {
+            if (line.Contains("A shortage keeps this node from starting", StringComparison.Ordinal))
+            {
+                disk.Free();
+            }
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_directory_that_was_full_at_the_start_is_used_when_it_has_space()
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        using var disk = new SmallDisk(megabytes: 40);
+        using var node = new NodeProcess();
+        var second = Path.Combine(disk.Folder, "data");
+        disk.Fill(leaveKilobytes: 0);
+        node.Start("--data", $"{node.Data},{second}");
+
+        disk.Free();
+        Wait.Until(() => File.Exists(Path.Combine(second, "meta.properties")));
+
+        await using var client = MilenaClient.Connect(node.Address);
+        await client.Admin.CreateTopicAsync(Topic, Partitions);
+        Wait.Until(() => Directory.EnumerateDirectories(second, $"{Topic}-*").Any());
     }
 
     [SkippableFact]

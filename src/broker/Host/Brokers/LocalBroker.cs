@@ -214,6 +214,7 @@ public sealed class LocalBroker : IClusterAccess
             new ReplicationService(System, Replicas),
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
+            new FullDirectoriesService(directories.Logs, _terminator, node.Log),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
                 System, kafka, Replicas, Metadata, coordinators, _leaders, node.Logs.CreateLogger("Milena.Coordinators")),

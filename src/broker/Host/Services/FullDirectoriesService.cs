@@ -1,0 +1,66 @@
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+using Milena.Replication;
+using Milena.Storage;
+
+namespace Milena.Host.Services;
+
+/// <summary>Restarts the node within its process when a log directory that was too full to open has space again.</summary>
+/// <remarks>A broker names its directories when it registers, so it cannot add one while it runs.</remarks>
+internal sealed partial class FullDirectoriesService(LogDirectories directories, NodeTerminator terminator, ILogger log) : INodeService
+{
+    /// <summary>The space must have grown, because a quota or a lack of inodes fills a disk that shows free bytes.</summary>
+    private const long MinFreedBytes = 16 << 20;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly List<Task> _watches = [];
+
+    public string Name => "full-directories";
+
+    public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
+
+    public Task StartAsync(CancellationToken stopping)
+    {
+        var full = directories.Failures.Where(failure => Shortages.Classify(failure.Value) == Shortage.Space);
+        foreach (var (path, _) in full)
+        {
+            var loop = SupervisedLoop.Restarts((error, _) => SpaceUnknown(log, path, error.Message));
+            _watches.Add(loop.RunAsync(() => RestartWhenFreedAsync(path), _stopping.Token));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync();
+        await Task.WhenAll(_watches);
+    }
+
+    private async Task RestartWhenFreedAsync(string path)
+    {
+        var neededBytes = MeasureFreeBytes(path) + MinFreedBytes;
+        while (MeasureFreeBytes(path) < neededBytes)
+        {
+            await Task.Delay(CheckInterval, _stopping.Token);
+        }
+
+        terminator.StartAgain($"The log directory '{path}' has space again.");
+    }
+
+    /// <summary>The disk may have been too full to create the directory.</summary>
+    private static long MeasureFreeBytes(string path)
+    {
+        if (!Directory.Exists(path) && Path.GetDirectoryName(path) is { } parent)
+        {
+            return MeasureFreeBytes(parent);
+        }
+
+        return PhysicalDisk.Instance.Space(path).UsableBytes;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The free space of the log directory '{Path}' cannot be read: {Reason}")]
+    private static partial void SpaceUnknown(ILogger log, string path, string reason);
+}
