@@ -34,7 +34,7 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var (partition, registration) = (new TopicPartition(topic.Name, index), topic.Partitions[index]);
-                if (!registration.Replicas.Contains(brokerId) || directories.Find(partition, topic.Id) is not null)
+                if (!registration.Replicas.Contains(brokerId) || HasCurrentLog(partition, topic.Id, registration))
                 {
                     continue;
                 }
@@ -73,6 +73,27 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
         }
 
         return _lost;
+    }
+
+    /// <summary>
+    /// A move can leave its source behind. While the directory that the metadata names is offline, that older copy must not lead: its new epoch
+    /// would later displace the records that the other directory has acknowledged.
+    /// </summary>
+    private bool HasCurrentLog(TopicPartition partition, Guid topicId, PartitionRegistration registration)
+    {
+        if (directories.Find(partition, topicId) is not { } log)
+        {
+            return false;
+        }
+
+        var assigned = registration.DirectoryOf(brokerId);
+        var wasNeverReported = assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;
+        if (wasNeverReported || assigned == directories.Of(log).Identity.DirectoryId)
+        {
+            return true;
+        }
+
+        return LiesHere(registration) || !directories.Failures.Any();
     }
 
     private static string Named(List<TopicPartition> partitions) =>

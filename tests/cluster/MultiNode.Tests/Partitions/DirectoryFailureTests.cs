@@ -88,6 +88,39 @@ public sealed class DirectoryFailureTests
         await cluster.UntilProducedAsync(1, Topic);
     }
 
+    [Fact]
+    public async Task The_source_that_a_move_left_behind_does_not_start_while_the_target_is_offline()
+    {
+        await using var cluster = new InProcessCluster(1);
+        await Start(cluster, 1, 2);
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
+        await cluster.UntilProducedAsync(1, Topic);
+        var partition = new TopicPartition(Topic, 0);
+        var directories = cluster[1].Replicas.LogDirectories;
+        var target = directories.Holding(partition)!;
+        var source = directories.All.Single(directory => directory != target);
+        var metadata = cluster[1].Metadata;
+        await Wait.UntilAsync(() => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == target.Identity.DirectoryId);
+        await cluster.StopAsync(1);
+        var leftBehind = Directory.CreateDirectory(Path.Combine(source.FullPath, $"{partition}"));
+        foreach (var file in Directory.GetFiles(Path.Combine(target.FullPath, $"{partition}")))
+        {
+            File.Copy(file, Path.Combine(leftBehind.FullName, Path.GetFileName(file)));
+        }
+
+        Directory.Move(target.FullPath, target.FullPath + "-away");
+        File.WriteAllText(target.FullPath, "A file cannot be opened as a log directory.");
+        await Start(cluster, 1, 2);
+        Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
+
+        await cluster.StopAsync(1);
+        File.Delete(target.FullPath);
+        Directory.Move(target.FullPath + "-away", target.FullPath);
+        await Start(cluster, 1, 2);
+        await cluster.UntilProducedAsync(1, Topic);
+        Assert.Equal(target.FullPath, cluster[1].Replicas.LogDirectories.Holding(partition)!.FullPath);
+    }
+
     private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) => cluster.StartAsync(
         id,
         more:
