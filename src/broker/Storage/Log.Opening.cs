@@ -83,8 +83,13 @@ public sealed partial class Log
             throw new IOException($"'{Folder}' holds records up to offset {reopened.LogEndOffset}, and {LogEndOffset} were written.");
         }
 
-        // Producers are about to retry, and must be recognized even if their records have old timestamps.
-        foreach (var producer in reopened._producers.States.Producers.Values) producer.AppendedAt = Environment.MonotonicNow;
+        // Producers are about to retry. The files do not tell all their batches in flight, nor that one with old timestamps is still active.
+        foreach (var producer in reopened._producers.States.Producers.Values)
+        {
+            producer.AppendedAt = Environment.MonotonicNow;
+            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var before)) producer.RecallFrom(before);
+        }
+
         reopened._folder.IsNew = _folder.IsNew;
         reopened.OnStartCheckpointed(Volatile.Read(ref _checkpointedStartOffset));
         if (MayBeIncomplete) reopened.MarkIncomplete(ExpectedEndOffset);

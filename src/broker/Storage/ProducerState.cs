@@ -74,6 +74,14 @@ internal sealed class ProducerState(long producerId)
         Add(last);
     }
 
+    /// <summary>Adds the earlier batches that another state of this producer knows. That state may be ahead of the log.</summary>
+    public void RecallFrom(ProducerState other)
+    {
+        if (other.Epoch != Epoch || LastBatch is not { } last) return;
+        var known = ListBatches().UnionBy(other.ListBatches(), batch => batch.LastOffset);
+        Recall([.. known.Where(batch => batch.LastOffset < last.LastOffset).OrderBy(batch => batch.LastOffset)]);
+    }
+
     public bool TryFindDuplicate(in RecordBatchHeader header, out ProducerBatch duplicate)
     {
         duplicate = default;
@@ -85,4 +93,6 @@ internal sealed class ProducerState(long producerId)
         }
         return false;
     }
+
+    private IEnumerable<ProducerBatch> ListBatches() => Enumerable.Range(_oldest, _count).Select(index => _batches[index % RememberedBatches]);
 }

@@ -62,6 +62,24 @@ public sealed class LogShortageTests
         Assert.True(fixture.Append(batch).IsDuplicate);
     }
 
+    [Fact]
+    public void A_reopened_log_recognizes_every_batch_in_flight_across_a_roll()
+    {
+        var fixture = new LogFixture();
+        var batches = Enumerable.Range(0, 5).Select(sequence => Batches.Idempotent(producerId: 1, epoch: 0, sequence)).ToList();
+        foreach (var batch in batches)
+        {
+            fixture.Append(batch);
+            fixture.Append(Batches.Plain(valueBytes: 700_000));
+        }
+
+        fixture.Log.Roll();
+        fixture.Log.Flush();
+        fixture.Log.Interrupt(new LogIOException("A roll has failed.", DiskErrors.NoDescriptor()));
+        fixture.Replace(fixture.Log.Reopen());
+        Assert.All(batches, batch => Assert.True(fixture.Append(batch).IsDuplicate));
+    }
+
     private static CompactedLog CreateDirtyLog()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 600 });
