@@ -7,6 +7,9 @@ namespace Milena.Storage;
 internal sealed class LogAppender(
     LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogReader reader)
 {
+    /// <summary>A block or two for each index and each small file that a roll writes.</summary>
+    private const int RollBytes = 32 << 10;
+
     private long _rollJitterMs = NextRollJitter(folder);
 
     /// <inheritdoc cref="Log.Append"/>
@@ -108,7 +111,7 @@ internal sealed class LogAppender(
     {
         var previous = segments.Active;
         if (previous.Size == 0 && previous.BaseOffset == baseOffset) return;
-        folder.CheckResources();
+        folder.CheckResources(RollBytes + (producers.States.Count * ProducerSnapshot.EntryBytes));
         previous.Seal(trim: folder.Settings.Preallocate);
         producers.States.EndOffset = baseOffset;
         producers.WriteSnapshot(sync: false);

@@ -78,11 +78,11 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
     }
 
     /// <summary>Call it before a change of several steps, so that a lasting shortage rejects the change and does not interrupt the log.</summary>
-    public void CheckResources()
+    public void CheckResources(int bytes = 1)
     {
         try
         {
-            Disk.WriteProbe(fullPath);
+            Disk.WriteProbe(fullPath, bytes);
         }
         catch (Exception error) when (error.IsShortage())
         {

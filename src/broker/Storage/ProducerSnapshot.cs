@@ -14,7 +14,7 @@ internal static class ProducerSnapshot
     private const int CrcAt = 2;
     private const int CountAt = 6;
     private const int EntriesAt = 10;
-    private const int EntryBytes = 46;
+    public const int EntryBytes = 46;
 
     public static byte[] Write(IEnumerable<ProducerState> producers)
     {

@@ -108,14 +108,19 @@ public static class DiskExtensions
     public static bool IsDiskErrorOrShortage(this Exception exception) => exception.IsDiskError() || exception.IsShortage();
 
     /// <summary>Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a folder.</summary>
-    internal static void WriteProbe(this IDisk disk, string folder)
+    internal static void WriteProbe(this IDisk disk, string folder, int bytes)
     {
         var path = Path.Combine(folder, "probe" + LogFiles.TemporarySuffix);
-        using (var file = disk.Open(path, FileOpenMode.ReadWrite))
+        var file = disk.Open(path, FileOpenMode.ReadWrite);
+        try
         {
-            file.Write(0, [0]);
+            file.Write(0, new byte[bytes]);
         }
-        disk.DeleteFile(path);
+        finally
+        {
+            file.Dispose();
+            disk.DeleteFile(path);
+        }
     }
 
     public static byte[] ReadAll(this IDisk disk, string path)
