@@ -61,6 +61,9 @@ public sealed partial class ReplicaActor
         /// <summary>Null for a plain append.</summary>
         internal KeyCondition? Condition { get; init; }
 
+        /// <summary>Null if the batch does not depend on earlier ones, or has sequence numbers.</summary>
+        public AppendSeries? Series { get; init; }
+
         public void Undelivered() => Reply.Complete(AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower));
     }
 

@@ -101,6 +101,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     /// </summary>
     private int _generation = Interlocked.Increment(ref _lastGeneration);
 
+    /// <summary>The appends since the last load. The log must not get a step whose predecessor has failed.</summary>
+    private AppendSeries _series = new();
+
     /// <summary>Timers for the actor's own retries. They use real time, unlike the timers for records, whose clock a test may move.</summary>
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -184,6 +187,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void StartLoading()
     {
+        _series = new AppendSeries();
         if (_state is not (State.Initial or State.Failed))
         {
             return;
@@ -357,8 +361,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         var completion = new AppendCompletion(continuesInline: true);
         var outcome = completion.Task;
-        _replica.Actor.Tell(
-            new ReplicaActor.Append(batch, -1, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+        var append = new ReplicaActor.Append(batch, -1, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator) { Series = _series };
+        _replica.Actor.Tell(append, ActorRefs.NoSender);
         WhenAppendedAsync(outcome, firstStep, lastStep, _generation).PipeTo(Self);
     }
 

@@ -94,6 +94,12 @@ internal sealed class LeaderAppends(
 
     private void AppendAlone(Append append)
     {
+        if (append.Series is { FirstError: not ErrorCode.None } broken)
+        {
+            Reject(append, broken.FirstError);
+            return;
+        }
+
         var error = CheckRole(append);
         if (error != ErrorCode.None)
         {
@@ -156,7 +162,11 @@ internal sealed class LeaderAppends(
             (batch.ProducerId, batch.ProducerEpoch, batch.BaseSequence, batch.BaseOffset, batch.LastOffset);
     }
 
-    private static void Reject(Append append, ErrorCode error, string? message = null) => append.Reply.Complete(AppendOutcome.Failed(error, message));
+    private static void Reject(Append append, ErrorCode error, string? message = null)
+    {
+        append.Series?.FirstError = error;
+        append.Reply.Complete(AppendOutcome.Failed(error, message));
+    }
 
     private ErrorCode CheckRole(Append append)
     {

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Milena.Broker.Tests.Storage;
 using Milena.Model;
 using Milena.Replication;
+using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
@@ -69,6 +70,28 @@ public sealed class ReplicaShortageTests
         shortage.End();
         await cluster.SyncedAsync(Orders);
         FollowerTests.AssertEqualBytes(cluster);
+    }
+
+    [Fact]
+    public async Task No_append_of_a_series_follows_one_that_was_rejected()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        var leader = cluster.LeaderOf(Orders)!.Find(Orders)!;
+        var series = new AppendSeries();
+
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(series, leaderEpoch: 99));
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(series, ReplicaActor.Append.AnyEpoch));
+        Assert.Equal(ErrorCode.None, await AppendAsync(new AppendSeries(), ReplicaActor.Append.AnyEpoch));
+
+        async Task<ErrorCode> AppendAsync(AppendSeries series, int leaderEpoch)
+        {
+            var completion = new AppendCompletion();
+            var outcome = completion.Task;
+            var append = new ReplicaActor.Append(Batches.Plain(), 1, completion, LeaderEpoch: leaderEpoch, Origin: AppendOrigin.Coordinator);
+            leader.Actor.Tell(append with { Series = series }, ActorRefs.NoSender);
+            return (await outcome).Error;
+        }
     }
 
     private static void BeginOperation(TestCluster cluster, TestNode node, Random random)
