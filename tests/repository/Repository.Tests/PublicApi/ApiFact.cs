@@ -1,0 +1,65 @@
+using System.Text;
+
+namespace Milena.Repository.Tests.PublicApi;
+
+/// <summary>One thing that a user's program may rely on: a type's declaration, one of its base types, or a member.</summary>
+internal sealed record ApiFact(string Type, string Text)
+{
+    public const string Inheritable = "can be inherited";
+
+    private const string Indent = "  ";
+
+    /// <summary>Writes each type on a line, and its facts indented below it.</summary>
+    public static string FormatListing(IEnumerable<ApiFact> facts)
+    {
+        var listing = new StringBuilder();
+        foreach (var type in facts.GroupBy(fact => fact.Type).OrderBy(type => type.Key, StringComparer.Ordinal))
+        {
+            listing.Append(type.Key).Append('\n');
+            foreach (var fact in type)
+            {
+                listing.Append(Indent).Append(fact.Text).Append('\n');
+            }
+        }
+
+        return listing.ToString();
+    }
+
+    public static IEnumerable<ApiFact> ParseListing(string listing)
+    {
+        var type = "";
+        foreach (var line in listing.Split('\n'))
+        {
+            if (line.StartsWith(Indent, StringComparison.Ordinal))
+            {
+                yield return new ApiFact(type, line[Indent.Length..]);
+            }
+            else
+            {
+                type = line;
+            }
+        }
+    }
+
+    /// <summary>A program breaks when a fact is gone, or when it must implement or set a new member.</summary>
+    public static IEnumerable<string> FindBreakingChanges(IReadOnlySet<ApiFact> released, IReadOnlyList<ApiFact> current)
+    {
+        foreach (var fact in released.Except(current))
+        {
+            yield return $"{fact.Type} has lost: {fact.Text}";
+        }
+
+        var releasedTypes = released.Select(fact => fact.Type).ToHashSet();
+        foreach (var fact in current.Except(released))
+        {
+            var mustBeImplemented = fact.HasModifier("abstract") && released.Contains(new ApiFact(fact.Type, Inheritable));
+            var mustBeSet = fact.HasModifier("required") && releasedTypes.Contains(fact.Type);
+            if (mustBeImplemented || mustBeSet)
+            {
+                yield return $"{fact.Type} now demands: {fact.Text}";
+            }
+        }
+    }
+
+    private bool HasModifier(string modifier) => Text.Split(' ').Contains(modifier);
+}

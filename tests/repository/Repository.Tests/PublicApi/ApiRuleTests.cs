@@ -1,0 +1,101 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.Emit;
+
+namespace Milena.Repository.Tests.PublicApi;
+
+/// <summary>Changes one thing in a small library, and compares its API with the one before.</summary>
+public sealed class ApiRuleTests
+{
+    private const string Library = """
+        public interface IMarker { }
+        public interface IStore { void Put(int key); void Flush() { } }
+        public enum Level : int { Low = 1 }
+        public delegate void Handler(int code);
+        public record Point(int X);
+        public struct Pair { public int First; }
+        public class Root { }
+        public class Leaf : Root, IMarker { protected class Nested { } }
+        public class Box<T> { }
+        public abstract class Closed { internal Closed() { } }
+        public abstract class Sink
+        {
+            public int Size { get; set; }
+            public int Count { get; }
+            public int this[int index] => 0;
+            public event Handler Failed;
+            public virtual void Open() { }
+            public void Write<TValue>(TValue item, ref int length) { }
+            protected void Close() { }
+            // More
+        }
+        """;
+
+    [Theory]
+    [InlineData("public class Box", "internal class Box")]
+    [InlineData("class Box", "sealed class Box")]
+    [InlineData("class Box", "abstract class Box")]
+    [InlineData("Box<T> { }", "Box<T> { public Box(int size) { } }")]
+    [InlineData("Box<T>", "Box<T> where T : class")]
+    [InlineData("protected class", "private class")]
+    [InlineData(": Root, IMarker", ": Root")]
+    [InlineData(": Root, IMarker", ": IMarker")]
+    [InlineData("struct Pair", "class Pair")]
+    [InlineData("record Point(int X);", "class Point(int X) { public int X { get; init; } }")]
+    [InlineData("int First", "readonly int First")]
+    [InlineData("Level : int", "Level : long")]
+    [InlineData("Low = 1", "Low = 2")]
+    [InlineData("int code", "long code")]
+    [InlineData("int key", "int id")]
+    [InlineData("int index", "int position")]
+    [InlineData("void Put", "int Put")]
+    [InlineData("void Flush() { }", "void Flush();")]
+    [InlineData("void Flush", "sealed void Flush")]
+    [InlineData("IStore {", "IStore { int Id { get; }")]
+    [InlineData("set;", "")]
+    [InlineData("set;", "init;")]
+    [InlineData("set;", "protected set;")]
+    [InlineData("public event", "internal event")]
+    [InlineData("virtual void Open", "void Open")]
+    [InlineData("void Close", "virtual void Close")]
+    [InlineData("void Close", "static void Close")]
+    [InlineData("protected void Close() { }", "")]
+    [InlineData("Open()", "Open(int mode = 0)")]
+    [InlineData("ref int", "int")]
+    [InlineData("length)", "length) where TValue : new()")]
+    [InlineData("// More", "protected abstract void Reset();")]
+    [InlineData("// More", "public required int Id { get; init; }")]
+    public void A_breaking_change_is_found(string before, string after) => Assert.NotEmpty(FindBreakingChanges(before, after));
+
+    [Theory]
+    [InlineData("// More", "public virtual void Reset() { }")]
+    [InlineData("// More", "public void Open(int mode) { }")]
+    [InlineData("// More", "public interface INew { void Run(); }")]
+    [InlineData("Count { get; }", "Count { get; set; }")]
+    [InlineData("Low = 1", "Low = 1, High = 2")]
+    [InlineData("Box<T>", "Box<T> : Root, IMarker")]
+    [InlineData("interface IMarker { }", "interface IMarker { int Id => 0; }")]
+    [InlineData("Closed() { }", "Closed() { } public abstract void Run();")]
+    public void An_addition_passes_and_is_listed(string before, string after)
+    {
+        Assert.Empty(FindBreakingChanges(before, after));
+        Assert.NotEmpty(CompileApi(Library.Replace(before, after, StringComparison.Ordinal)).Except(CompileApi(Library)));
+    }
+
+    private static IEnumerable<string> FindBreakingChanges(string before, string after)
+    {
+        var released = ApiFact.ParseListing(ApiFact.FormatListing(CompileApi(Library))).ToHashSet();
+        return ApiFact.FindBreakingChanges(released, CompileApi(Library.Replace(before, after, StringComparison.Ordinal)));
+    }
+
+    private static List<ApiFact> CompileApi(string source)
+    {
+        using var image = new MemoryStream();
+        var options = new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary);
+        var result = CSharpCompilation.Create("Library", [CSharpSyntaxTree.ParseText(source)], ApiReader.CoreLibraries, options)
+            .Emit(image, options: new EmitOptions(metadataOnly: true));
+        Assert.True(result.Success, string.Join('\n', result.Diagnostics));
+        var library = MetadataReference.CreateFromImage(image.ToArray());
+        return ApiReader.ReadFacts(CSharpCompilation.Create("User", references: [.. ApiReader.CoreLibraries, library]), library);
+    }
+}
