@@ -17,7 +17,7 @@ public sealed class ReadmeTests
         Assert.Equal(["bash", "bash", "csharp"], Page.Readme.Blocks.Select(block => block.Language));
         // The second of them is the command that runs this test.
         var commands = Page.Readme.TheBlock("bash", StartMark).Lines.Select(line => line.Command);
-        Assert.Equal(["dotnet run -c Release --project src/Node", "dotnet test Cluster.sln"], commands);
+        Assert.Equal(["dotnet run -c Release --project src/Node -v m", "dotnet test Cluster.sln -c Release"], commands);
     }
 
     [Fact]
