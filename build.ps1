@@ -22,6 +22,7 @@ usage: ./build.ps1 TARGET [-Configuration Debug|Release] [-Output FOLDER] [-DryR
   -Configuration   Release unless said otherwise
   -Output          the folder of publish, pack and release: out/milena, out/packages and out/release unless said otherwise
   -DryRun          print what would be done, and do nothing
+  --changed[=REF]  for test: only the projects that changes since REF can affect; since origin/main unless said otherwise
 '@
 
 function Fail([string] $Message) {
@@ -80,6 +81,23 @@ function Remove([string] $Folder) {
     [IO.Directory]::Delete($path, $true)
 }
 
+function Test {
+    if (-not $OnlyChanged) {
+        Run dotnet test Cluster.sln -c $Configuration @More
+        return
+    }
+
+    try {
+        $projects = @(& "$PSScriptRoot/.ci/find-affected-tests.ps1" $ChangedSince)
+    }
+    catch [Management.Automation.NativeCommandExitException] {
+        Fail 'git could not list the changes.'
+    }
+
+    if (-not $projects) { return 'Nothing to run: no change affects a test project.' }
+    Run dotnet test Cluster.sln -c $Configuration "-p:MilenaTests=$($projects -join '+')" @More
+}
+
 function Bench {
     $project = 'tests/benchmarks/Benchmarks'
     if (-not [IO.Directory]::Exists([IO.Path]::Combine($PSScriptRoot, $project))) {
@@ -131,10 +149,16 @@ function OwnOption([string] $Name) {
 
 $words = @(if ($MyInvocation.Line) { ArgumentsOfCall $args $MyInvocation.Statement } else { ArgumentsOfProcess })
 $Target, $Configuration, $Output, $DryRun, $More = '', 'Release', '', $false, @()
+$OnlyChanged = $false
+$ChangedSince = ''
 for ($index = 0; $index -lt $words.Count; $index++) {
     $word = $words[$index]
     if ($More -contains '--') { $More += $word }
     elseif ($word -match '^(--?Dr[a-z-]*|-WhatIf)(:\$?(?<value>true|false))?$') { $DryRun = $Matches.value -ne 'false' }
+    elseif ($word -match '^--?changed(=(?<base>.+))?$') {
+        $OnlyChanged = $true
+        $ChangedSince = $Matches.base
+    }
     elseif ($word -match '^--?(?<name>[a-z]+)(:(?<value>.*))?$' -and ($name = OwnOption $Matches.name)) {
         $value = $Matches.value ?? $words[++$index] ?? (Fail "$word needs a value.")
         if ($value.StartsWith('-')) { Fail "$word needs a value." }
@@ -148,6 +172,7 @@ if ($Configuration -notin 'Debug', 'Release') { Fail "the configuration is '$Con
 # Before anything is deleted.
 if ($Target -ne 'bench' -and $More.Where({ $_ -in '--help', '-h', '-?' })) { $Target = 'help' }
 if ($Target -eq 'clean' -and ($More -or $Output)) { Fail "clean does not take '$($More ? $More[0] : '-Output')'." }
+if ($OnlyChanged -and $Target -notin 'test', 'help') { Fail 'only test takes --changed.' }
 # Only the targets that delete nothing leave -d to dotnet, as its option for diagnostics.
 if ($Target -in 'pack', 'release' -and $More -contains '-d') { $DryRun = $true }
 if ($Output -and $Target -in 'build', 'test') { $More = @('-o', $Output) + $More }
@@ -157,7 +182,7 @@ Push-Location -LiteralPath $PSScriptRoot
 try {
     switch ($Target) {
         'build' { Run dotnet build Cluster.sln -c $Configuration @More }
-        'test' { Run dotnet test Cluster.sln -c $Configuration @More }
+        'test' { Test }
         'bench' { Bench }
         'publish' { Run dotnet publish src/Node -c $Configuration -o $(if ($Output) { $Output } else { 'out/milena' }) @More }
         'pack' { Pack }

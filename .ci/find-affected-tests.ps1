@@ -1,0 +1,72 @@
+# For "build.ps1 test --changed": prints the test projects that the changes of this working copy can affect.
+# Changes count from the commit where HEAD left $Base, and include files that are not committed.
+param([string] $Base)
+
+$ErrorActionPreference = 'Stop'
+$PSNativeCommandUseErrorActionPreference = $true
+$root = Split-Path $PSScriptRoot
+
+function Invoke-Git { git -C $root -c core.quotePath=false @args }
+
+function Get-ChangedFiles {
+    if (-not $Base) {
+        $Base = (Invoke-Git branch --remotes --list origin/main) ? 'origin/main' : 'main'
+    }
+
+    Invoke-Git diff --name-only --no-renames --merge-base $Base
+    Invoke-Git ls-files --others --exclude-standard
+}
+
+# Inputs are the patterns of what a project takes from outside its folder: other projects, and linked files.
+function Read-Project([string] $File) {
+    $path = Join-Path $root $File
+    $includes = ([xml] (Get-Content -Raw -LiteralPath $path)).SelectNodes('//@Include').Value -split ';'
+    $inputs = foreach ($include in $includes -like '..*') {
+        $fullPath = [IO.Path]::GetFullPath($include.Replace('\', '/'), (Split-Path $path))
+        [IO.Path]::GetRelativePath($root, $fullPath).Replace('\', '/').Replace('**/', '*')
+    }
+
+    [pscustomobject] @{
+        Name = [IO.Path]::GetFileNameWithoutExtension($File)
+        File = $File
+        Folder = $File -replace '[^/]+$'
+        Inputs = @($inputs)
+    }
+}
+
+function Test-UsesAny($Project, [string[]] $Files) {
+    foreach ($pattern in $Project.Inputs + "$($Project.Folder)*") {
+        if ($Files -like $pattern) { return $true }
+    }
+
+    return $false
+}
+
+function Test-ReadsWorkingCopy($Project) {
+    $sources = Get-ChildItem -LiteralPath (Join-Path $root $Project.Folder) -Recurse -Filter *.cs
+    [bool] ($sources | Select-String -List -CaseSensitive 'Checkout\.|PageExamples')
+}
+
+$changed = @(Get-ChangedFiles)
+if (-not $changed) { return }
+
+$solution = Get-Content -Raw -LiteralPath (Join-Path $root 'Cluster.sln')
+$projects = [regex]::Matches($solution, '[^"]+\.csproj').ForEach({ Read-Project $_.Value.Replace('\', '/') })
+$testProjects = $projects.Where({ $_.Name -like '*.Tests' })
+if ($changed -match '\.(props|targets|sln)$|^global\.json$') { return $testProjects.Name }
+
+# An affected project counts as a change of its project file, which affects the projects that refer to it.
+$affected = @()
+do {
+    $found = $projects.Where({ $_.File -notin $affected -and (Test-UsesAny $_ ($changed + $affected)) })
+    $affected += $found.ForEach('File')
+} while ($found)
+
+# No project file names the pages, samples and scripts that tests read.
+$projectFolders = $projects.ForEach({ [regex]::Escape($_.Folder) }) -join '|'
+$hasChangesOutsideProjects = [bool] ($changed -notmatch "^($projectFolders)")
+foreach ($project in $testProjects) {
+    if ($project.File -in $affected -or ($hasChangesOutsideProjects -and (Test-ReadsWorkingCopy $project))) {
+        $project.Name
+    }
+}
