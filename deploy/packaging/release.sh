@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds all files of a release for this machine's kind of processor: NuGet packages, archives, the third-party notice and SHA256SUMS.
+# Builds all files of a release on Linux: NuGet packages, system packages, archives, the third-party notice and SHA256SUMS.
 #   deploy/packaging/release.sh [FOLDER [OPTIONS]]   into out/release unless said otherwise; the folder must be new or empty
-# The options are for dotnet pack and dotnet publish, -c Release where there are none. Needs the .NET SDK, dpkg-deb and rpmbuild.
+# The options are for dotnet pack and dotnet publish, -c Release where there are none. Needs the .NET SDK, dpkg-deb, rpmbuild and zip.
 set -euo pipefail
 export MSBUILDDISABLENODEREUSE=1
 
@@ -12,7 +12,7 @@ options=("${@:2}")
 options+=(-p:ContinuousIntegrationBuild=true)
 cd "$(dirname "$0")/../.."
 
-for program in dotnet dpkg-deb rpmbuild; do
+for program in dotnet dpkg-deb rpmbuild zip; do
   command -v "$program" >/dev/null || { echo "milena: a release needs $program, which is not on the path." >&2; exit 2; }
 done
 mkdir -p "$output"
@@ -23,6 +23,9 @@ dotnet pack Cluster.sln "${options[@]}" -p:MilenaBuild=0 -o "$output" -v quiet
 dotnet msbuild src/Node -t:WriteNotice -p:NoticeCoversPackages=true -p:NoticeFile="$output/THIRD-PARTY-NOTICES.txt" -v:quiet
 for kind in tar deb rpm file; do
   deploy/packaging/package.sh "$kind" "$output" "${options[@]}"
+done
+for system in linux-x64 linux-arm64 win-x64 osx-arm64; do
+  deploy/packaging/archive.sh "$system" "$output" "${options[@]}"
 done
 
 cd "$output"

@@ -53,6 +53,15 @@ public sealed class ReleaseTests : IDisposable
         AssertNoticeCovers(libraries, Shell($"dpkg-deb --fsys-tarfile milena_{MainVersion}_*.deb | tar -xO ./opt/milena/{Notice}"));
         AssertNoticeCovers(libraries, Shell($"rpm2archive - <$(echo milena-{MainVersion}-1.*.rpm) | tar -xzO ./opt/milena/{Notice}"));
         AssertNoticeCovers(Shell($"grep -aPzo '(?s)\\{{\\s+\"runtimeTarget\".*?\\n}}' {name} | tr -d '\\0'"), Shell($"cat {name}.{Notice}"));
+        foreach (var system in (string[])["linux-x64", "linux-arm64", "osx-arm64", "win-x64"])
+        {
+            var archive = $"milena-{MainVersion}-{system}";
+            var print = system == "win-x64" ? $"unzip -p {archive}.zip" : $"tar -xzOf {archive}.tar.gz";
+            var contents = Shell($"{print} {archive}/milena.deps.json");
+            Assert.Contains($"runtimepack.Microsoft.NETCore.App.Runtime.{system}", contents, StringComparison.Ordinal);
+            AssertNoticeCovers(contents, Shell($"{print} {archive}/{Notice}"));
+        }
+
         var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
         AssertNoticeCovers(Read(buildTool, "Milena.Schemas.Build.deps.json"), Read(buildTool, Notice));
         var testing = Path.Combine(release, $"Milena.Testing.{MainVersion}.nupkg");
