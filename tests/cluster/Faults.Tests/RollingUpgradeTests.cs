@@ -13,7 +13,7 @@ namespace Milena.Faults.Tests;
 [Collection(nameof(CampaignTests))]
 public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
 {
-    public static TheoryData<string> Releases() => new(ReleaseBuild.Commits.Keys);
+    public static TheoryData<string> Releases() => new(TestProfile.SelectSlice(ReleaseBuild.Commits.Keys));
 
     [Fact]
     public void Each_row_of_the_table_of_releases_is_read()

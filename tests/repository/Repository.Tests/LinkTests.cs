@@ -6,7 +6,7 @@ namespace Milena.Repository.Tests;
 /// <summary>The links between the pages of the manual, and from pages to files.</summary>
 public sealed partial class LinkTests
 {
-    private static readonly string[] Folders = ["config", "deploy", "docs", "src", "tests"];
+    private static readonly string[] Folders = [".ci", "config", "deploy", "docs", "src", "tests"];
 
     [Fact]
     public void Each_relative_link_leads_to_a_file_and_each_anchor_to_a_heading()

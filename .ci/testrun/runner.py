@@ -1,0 +1,51 @@
+"""Runs jobs side by side. Each leaves NAME.log, NAME.trx and a line in jobs.tsv."""
+import os
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+# A test that hangs is ended and named.
+HANG_TIMEOUTS = {'full': '10m', 'nightly': '40m'}
+
+
+def run_jobs(jobs, results):
+    """Starts the jobs in their order. Returns whether all have passed."""
+    results.mkdir(parents=True, exist_ok=True)
+    # Tests also wait, for servers and timeouts. One job more than there are cores fills these gaps.
+    jobs_at_once = int(os.environ.get('TEST_JOBS') or len(os.sched_getaffinity(0)) + 1)
+    with ThreadPoolExecutor(jobs_at_once) as pool:
+        outcomes = list(pool.map(lambda job: run_job(job, results), jobs))
+    return all(outcomes)
+
+
+def build_command(job, results):
+    command = [
+        'dotnet', 'test', job.assembly, '--results-directory', results, '--logger', f'trx;LogFileName={job.name}.trx',
+        '--blame-hang-timeout', HANG_TIMEOUTS[job.variables['PROFILE']], '--blame-hang-dump-type', 'none',
+    ]
+    if job.filter:
+        command += ['--filter', job.filter]
+    return command + ['--', 'RunConfiguration.TreatNoTestsAsError=true']
+
+
+def run_job(job, results):
+    print(f'{job.name} starts.\n', end='', flush=True)
+    log = results / f'{job.name}.log'
+    started = time.monotonic()
+    with log.open('w') as output:
+        process = subprocess.Popen(
+            build_command(job, results), env=os.environ | job.variables,
+            stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
+    # Unlike Popen.wait, this returns the CPU time, with that of the nodes and clients that the tests have waited for.
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    wall_seconds = round(time.monotonic() - started)
+    cpu_seconds = round(usage.ru_utime + usage.ru_stime)
+    with (results / 'jobs.tsv').open('a') as table:
+        table.write(f'{job.name}\t{wall_seconds}\t{cpu_seconds}\t{process.returncode}\n')
+
+    if process.returncode != 0:
+        print(f"{job.name} has failed:\n{log.read_text(errors='replace')}", flush=True)
+        return False
+    print(f'{job.name} has passed in {wall_seconds} s.\n', end='', flush=True)
+    return True
