@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json;
 
 namespace Milena.Bench.Streams;
 
@@ -8,7 +9,7 @@ namespace Milena.Bench.Streams;
 internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 {
     public static readonly string[] Options =
-        ["milena", "kafka-libs", "rows", "brokers", "libraries", "turns", "warm-up", "scale", "exactly-once", "kafka-in-memory"];
+        ["milena", "kafka-libs", "rows", "brokers", "libraries", "turns", "warm-up", "scale", "exactly-once", "kafka-in-memory", "json"];
 
     private const string Columns = "{0,-17}{1,-8}{2,-16}{3,9:0.00}{4,11:0}{5,11:0.00}{6,11:0}{7,9}{8,8:0.00}{9,8:0.00}";
 
@@ -74,8 +75,22 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         }
 
         Print(row, measured);
+        if (!_differs && options.TryGetValue("json", out var file))
+        {
+            await File.AppendAllLinesAsync(file, measured.Select(sample => FormatJson(row, sample)));
+        }
+
         await Task.WhenAll(_brokers.Select(broker => Topics.DeleteAsync(broker.Client, row.Name)));
     }
+
+    private static string FormatJson(Row row, Measured sample) => JsonSerializer.Serialize(new
+    {
+        sample.Row,
+        Broker = sample.Broker.Name.ToLowerInvariant(),
+        Library = sample.Library.Name == Library.Milena ? "milena" : "kafka",
+        RecordsPerSecond = (row.Records + row.Others) / sample.Pass.Time.TotalSeconds,
+        PeakMebibytes = sample.Library.PeakMegabytes,
+    });
 
     private static Task FillAsync(Broker broker, Row row, string name) =>
         row.IsRestore ? Topics.FillChangelogAsync(broker.Client, name, row.Keys) : Topics.FillAsync(broker.Client, row, name);

@@ -11,6 +11,7 @@ var help = $"""
              --turns=N                   the median of N measurements (default: 1)
              --warm-up=SECONDS           for each library and row (default: 7)
              --scale=FACTOR              of the numbers of records and keys (default: 1)
+             --json=FILE                 appends a line for each measurement
              --exactly-once              both libraries use transactions
              --kafka-in-memory           Kafka Streams keeps state in memory where Milena.Streams does (default: always in RocksDB)
            bench-streams sql PROGRAM RECORDS

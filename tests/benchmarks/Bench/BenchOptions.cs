@@ -35,6 +35,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         usage: bench produce|consume|share|latency|all|clients|groups --bootstrap HOST:PORT [options]
                bench compact --bootstrap HOST:PORT --data DIR [options]
                bench idle [options]
+               bench compare [options]
 
           produce   records taken: throughput, and the time until each is acknowledged
           consume   records given: throughput of reading a topic from its beginning to its end
@@ -46,6 +47,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
                     without --bootstrap, a node in this process, which Milena.Client also reaches without a socket
           groups    rebalances of a group: the time until each member has its part of the partitions
           idle      starts nodes on this machine, which nobody uses: what each of them costs among so many
+          compare   starts Milena and Kafka, and measures the README's table; "bench compare --help" has its options
 
           --sizes N,...        bytes of a record's value                        (default: 1024)
           --partitions N,...   partitions of the topic; idle: 0 for no topic    (default: 1; idle: 0)
@@ -188,7 +190,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         return this;
     }
 
-    private static (string Name, string Value) Split(IReadOnlyList<string> arguments, ref int position)
+    internal static (string Name, string Value) Split(IReadOnlyList<string> arguments, ref int position)
     {
         var argument = arguments[position];
         if (!argument.StartsWith("--", StringComparison.Ordinal)) throw Wrong($"'{argument}' is no option.");
@@ -230,14 +232,14 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         _ => throw Wrong($"--acks takes 0, 1 or all, not '{value}'."),
     };
 
-    private static TimeSpan Seconds(string name, string value, double min) => TimeSpan.FromSeconds(Number(name, value, min, MaxSeconds));
+    internal static TimeSpan Seconds(string name, string value, double min) => TimeSpan.FromSeconds(Number(name, value, min, MaxSeconds));
 
-    private static int Integer(string name, string value, int min, int max) =>
+    internal static int Integer(string name, string value, int min, int max) =>
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
 
-    private static double Number(string name, string value, double min, double max) =>
+    internal static double Number(string name, string value, double min, double max) =>
         double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw Wrong(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
@@ -247,5 +249,5 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
             ? new(text[..equals].Trim(), text[(equals + 1)..].Trim())
             : throw Wrong($"--set takes KEY=VALUE, not '{text}'.");
 
-    private static BenchException Wrong(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
+    internal static BenchException Wrong(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
 }

@@ -18,11 +18,10 @@ public sealed class LatencyHistogram(TimeProvider clock)
     public long Count => _microseconds.TotalCount;
 
     /// <param name="from">Timestamps of the clock.</param>
-    public void Record(long from, long to)
-    {
-        var elapsed = clock.GetElapsedTime(from, to);
+    public void Record(long from, long to) => Record(clock.GetElapsedTime(from, to));
+
+    public void Record(TimeSpan elapsed) =>
         _microseconds.RecordValue(Math.Clamp(elapsed.Ticks / TimeSpan.TicksPerMicrosecond, 0, MaxMicroseconds));
-    }
 
     /// <returns>Null when nothing was recorded.</returns>
     public Percentiles? Summary() => Count == 0 ? null : new Percentiles(At(50), At(95), At(99), At(99.9), At(100));

@@ -2,22 +2,36 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Confluent.Kafka;
 using Milena.Bench;
+using Milena.Bench.Compare;
 using Milena.Bench.Groups;
 using Milena.Bench.Idle;
+using Milena.Bench.Raw;
 using Milena.Client;
+
+if (args is [FloorServer.Command, var folder, var port])
+{
+    new FloorServer(folder).Serve(int.Parse(port, null));
+}
 
 try
 {
+    using var stop = new CancellationTokenSource();
+    using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, StopOrderly);
+    using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, StopOrderly);
+    NativeClient.Load();
+    if (args is ["compare", .. var arguments])
+    {
+        CompareCommand.Run(arguments, stop.Token);
+        return 0;
+    }
+
     var options = BenchOptions.Parse(args);
     if (options.Command == Command.Help)
     {
         Console.WriteLine(BenchOptions.Help);
         return 0;
     }
-    using var stop = new CancellationTokenSource();
-    using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, StopOrderly);
-    using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, StopOrderly);
-    NativeClient.Load();
+
     await (options.Command == Command.Idle ? CheckIdleNodesAsync(options, stop.Token) : LoadBrokerAsync(options, stop.Token));
     return 0;
 

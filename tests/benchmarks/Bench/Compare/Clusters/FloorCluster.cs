@@ -1,0 +1,17 @@
+using System.Diagnostics;
+using Milena.Bench.Raw;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>The <see cref="FloorServer"/>, in a process of its own.</summary>
+internal sealed class FloorCluster(CancellationToken cancellationToken) : MeasuredCluster(SystemNames.Floor, nodes: 1, cancellationToken)
+{
+    protected override ProcessStartInfo BuildCommand(int node) =>
+        new("dotnet", [typeof(FloorServer).Assembly.Location, FloorServer.Command, Folder, $"{Ports[node]}"]);
+
+    protected override IReadOnlyList<LoadTarget> CreatePartitions(string topic, int partitions, bool isDurable) =>
+        [.. Enumerable.Range(0, partitions).Select(partition => new LoadTarget(Ports[0], topic, partition))];
+
+    // The floor deletes its topic at the first request for another one.
+    protected override void DeleteTopic(string topic) => new LoadTarget(Ports[0], "empty", Partition: 0).ReadState();
+}

@@ -1,0 +1,62 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>Nodes of Apache Kafka, each a broker and a controller, with default settings.</summary>
+/// <param name="settings">Each is KEY=VALUE.</param>
+internal sealed class KafkaCluster(string libraries, int nodes, string[] settings, CancellationToken cancellationToken)
+    : MeasuredCluster(SystemNames.Kafka, nodes, cancellationToken)
+{
+    private const string ClusterId = "YmVuY2gtY29tcGFyZS0wMQ";
+
+    /// <summary>The heap and the collector that Kafka's own start script chooses.</summary>
+    private static readonly string[] ServerOptions =
+    [
+        "-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+        "-XX:+ExplicitGCInvokesConcurrent",
+    ];
+
+    private readonly string[] _controllers = [.. ReservePorts(nodes).Select(FormatAddress)];
+    private readonly string _classPath = Path.Combine(libraries, "*");
+
+    /// <returns>Null if the folder does not have Kafka's jars.</returns>
+    public static string? FindVersion(string libraries)
+    {
+        const string prefix = "kafka-clients-";
+        if (!Directory.Exists(libraries))
+        {
+            return null;
+        }
+
+        var jar = Directory.EnumerateFiles(libraries, $"{prefix}*.jar").FirstOrDefault();
+        return Path.GetFileNameWithoutExtension(jar)?[prefix.Length..];
+    }
+
+    public override void FormatStorage()
+    {
+        var voters = _controllers.Select((address, node) => $"{node + 1}@{address}");
+        for (var node = 0; node < Ports.Count; node++)
+        {
+            string[] lines =
+            [
+                "process.roles=broker,controller",
+                $"node.id={node + 1}",
+                $"controller.quorum.voters={string.Join(',', voters)}",
+                "controller.listener.names=CONTROLLER",
+                $"listeners=PLAINTEXT://{FormatAddress(Ports[node])},CONTROLLER://{_controllers[node]}",
+                $"log.dirs={GetDataFolder(node)}",
+                $"offsets.topic.replication.factor={Ports.Count}",
+                .. settings,
+            ];
+            var file = GetSettingsFile(node);
+            File.WriteAllLines(file, lines);
+            ExternalProgram.Run("java", "-cp", _classPath, "kafka.tools.StorageTool", "format", "-t", ClusterId, "-c", file).EnsureSuccess();
+        }
+    }
+
+    protected override ProcessStartInfo BuildCommand(int node) =>
+        new("java", [.. ServerOptions, "-cp", _classPath, "kafka.Kafka", GetSettingsFile(node)]);
+
+    private string GetSettingsFile(int node) => $"{GetDataFolder(node)}.properties";
+}

@@ -1,0 +1,37 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>Nodes of one build of Milena, with default settings. Unlike in tests, all services listen.</summary>
+/// <param name="settings">Each is KEY=VALUE.</param>
+internal sealed class MilenaCluster(string system, string program, int nodes, string[] settings, CancellationToken cancellationToken)
+    : MeasuredCluster(system, nodes, cancellationToken)
+{
+    private static readonly string[] Services = ["REGISTRY", "REST", "CONNECT", "SQL", "POSTGRES", "CONSOLE"];
+
+    private readonly string[] _clusterAddresses = [.. ReservePorts(nodes).Select(FormatAddress)];
+
+    protected override ProcessStartInfo BuildCommand(int node)
+    {
+        List<string> arguments =
+        [
+            "start", "--node-id", $"{node + 1}", "--data", GetDataFolder(node),
+            "--listen", FormatAddress(Ports[node]), "--cluster-listen", _clusterAddresses[node],
+            .. settings.SelectMany(setting => new[] { "--set", setting }),
+        ];
+        if (Ports.Count > 1)
+        {
+            arguments.AddRange(["--join", string.Join(',', _clusterAddresses)]);
+        }
+
+        var command = new ProcessStartInfo(program, arguments);
+        foreach (var service in Services)
+        {
+            // A variable, because a build from before that service would reject the argument.
+            command.Environment[$"MILENA_{service}_LISTEN"] = FormatAddress(FreePorts.One());
+        }
+
+        return command;
+    }
+}

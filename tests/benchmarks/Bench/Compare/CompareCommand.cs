@@ -1,0 +1,68 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Milena.Support;
+
+namespace Milena.Bench.Compare;
+
+/// <summary><c>bench compare</c>: checks what it needs, measures, and writes files only if every row has succeeded.</summary>
+internal static class CompareCommand
+{
+    public static void Run(string[] arguments, CancellationToken stop)
+    {
+        if (arguments.Any(argument => argument is "--help" or "-h"))
+        {
+            Console.WriteLine(CompareOptions.Help);
+            return;
+        }
+
+        var options = CompareOptions.Parse(arguments);
+        CheckPrerequisites(options);
+        var measurements = new Measurements();
+        var table = new ComparisonTable(options, measurements, Console.Out);
+        table.PrintHeader();
+        new Comparison(options, measurements, table.PrintRow, stop).MeasureRows();
+
+        if (options.JsonFile is not null)
+        {
+            File.WriteAllText(options.JsonFile, JsonSerializer.Serialize(measurements.Samples, JsonSerializerOptions.Web));
+        }
+
+        if (options.WritesPages)
+        {
+            var machine = new BenchMachine(Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
+            var pages = new PublishedFigures(options, machine, measurements.FindMedian).WritePages(Checkout.Root);
+            Console.WriteLine($"Updated {string.Join(" and ", pages)}.");
+        }
+    }
+
+    private static void CheckPrerequisites(CompareOptions options)
+    {
+        Require(OperatingSystem.IsLinux(), "bench compare runs only on Linux.");
+        Require(File.Exists(options.MilenaProgram), $"There is no program '{options.MilenaProgram}'.");
+        Require(options.BaselineProgram is null || File.Exists(options.BaselineProgram), $"There is no program '{options.BaselineProgram}'.");
+        Require(!options.WritesPages || Checkout.Configuration == "Release", "--write needs a Release build.");
+        if (options.Systems.Contains(SystemNames.Kafka))
+        {
+            Require(KafkaCluster.FindVersion(options.KafkaLibraries) is not null, "KAFKA_LIBS must name a folder with Kafka's jars.");
+        }
+
+        if (options.JsonFile is { } file)
+        {
+            Require(Directory.Exists(Path.GetDirectoryName(file)) && !Directory.Exists(file), $"'{file}' is not a file in an existing folder.");
+        }
+    }
+
+    private static void Require(bool condition, string message)
+    {
+        if (!condition)
+        {
+            throw new BenchException(message, BenchException.Unusable);
+        }
+    }
+
+    private static string ReadProcessorName()
+    {
+        var line = File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal));
+        return line?.Split(':', 2)[1].Trim() ?? RuntimeInformation.ProcessArchitecture.ToString();
+    }
+}

@@ -1,0 +1,142 @@
+using Milena.Support;
+using static Milena.Bench.BenchOptions;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>What the user typed after <c>bench compare</c>.</summary>
+public sealed record CompareOptions
+{
+    private const int MaxRounds = 100;
+
+    public static string Help { get; } = $"""
+        bench compare: starts Milena and Kafka on this machine, and measures them in turns; Linux only
+
+        usage: bench compare [options]
+
+          --rows NAME,...      some of the rows below                                  (default: all)
+          --systems NAME,...   floor, kafka, milena; kafka needs KAFKA_LIBS and Java   (default: all)
+          --milena PROGRAM     the build to measure                                    (default: this working copy's)
+          --baseline PROGRAM   another build of Milena, as one more system
+          --nodes 1|3          nodes, and replicas of each partition                   (default: 1)
+          --rounds N           a figure is the median of so many rounds                (default: 3)
+          --seconds S          of each round of requests                               (default: 3)
+          --warm-up S          of each cluster; half of it for each Streams library    (default: 30; three nodes: 75)
+          --scale FACTOR       of data, partitions, consumers, groups and pauses       (default: 1)
+          --json FILE          writes the figures of every round
+          --write              updates README.md and docs/performance.md; only for a full run
+
+        rows:
+          {string.Join("\n  ", Row.All.Select(row => row.Name).Chunk(8).Select(names => string.Join(' ', names)))}
+        """;
+
+    /// <summary>Null for all rows that the systems and the number of nodes allow.</summary>
+    public IReadOnlyList<string>? RowNames { get; init; }
+
+    public IReadOnlyList<string> Systems { get; init; } = [SystemNames.Floor, SystemNames.Kafka, SystemNames.Milena];
+
+    public string MilenaProgram { get; init; } = NodeProcess.Program;
+
+    public string? BaselineProgram { get; init; }
+
+    public string KafkaLibraries { get; init; } = Environment.GetEnvironmentVariable("KAFKA_LIBS") ?? "";
+
+    public int Nodes { get; init; } = 1;
+
+    public int Rounds { get; init; } = 3;
+
+    public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
+
+    public TimeSpan WarmUp => ChosenWarmUp ?? TimeSpan.FromSeconds(Nodes == 1 ? 30 : 75);
+
+    public double Scale { get; init; } = 1;
+
+    public string? JsonFile { get; init; }
+
+    public bool WritesPages { get; init; }
+
+    /// <summary>Whether the run is shorter than the default, or has other sizes.</summary>
+    public bool IsTrial
+    {
+        get
+        {
+            var full = new CompareOptions { Nodes = Nodes };
+            return Rounds < full.Rounds || Duration < full.Duration || WarmUp < full.WarmUp || Scale != full.Scale;
+        }
+    }
+
+    internal IEnumerable<Row> Rows => Row.All.Where(row => RowNames?.Contains(row.Name) ?? FindSystems(row).Any());
+
+    private TimeSpan? ChosenWarmUp { get; init; }
+
+    /// <exception cref="BenchException">The arguments are not understood, or do not fit together.</exception>
+    public static CompareOptions Parse(IReadOnlyList<string> arguments)
+    {
+        var options = new CompareOptions();
+        for (var position = 0; position < arguments.Count; position++)
+        {
+            if (arguments[position] == "--write")
+            {
+                options = options with { WritesPages = true };
+                continue;
+            }
+
+            var (name, value) = Split(arguments, ref position);
+            options = options.ApplyOption(name, value);
+        }
+
+        if (options.BaselineProgram is not null)
+        {
+            options = options with { Systems = [.. options.Systems, SystemNames.Baseline] };
+        }
+
+        options.CheckCombination();
+        return options;
+    }
+
+    /// <summary>The chosen systems that the row can measure, in the order of their turns.</summary>
+    internal IEnumerable<string> FindSystems(Row row) => SystemNames.All.Intersect(Systems).Where(system => row.Supports(system, Nodes));
+
+    internal int ScaleCount(long count) => (int)Math.Ceiling(count * Scale);
+
+    private static string[] ParseNames(string option, string value, IEnumerable<string> known)
+    {
+        var names = value.Split(',', StringSplitOptions.TrimEntries);
+        if (names.Except(known).FirstOrDefault() is { } unknown)
+        {
+            throw Wrong($"{option} takes {string.Join(", ", known)}, not '{unknown}'.");
+        }
+
+        return names;
+    }
+
+    private CompareOptions ApplyOption(string name, string value) => name switch
+    {
+        _ when value.Length == 0 => throw Wrong($"The option {name} needs a value."),
+        "--rows" => this with { RowNames = ParseNames(name, value, Row.All.Select(row => row.Name)) },
+        "--systems" => this with { Systems = ParseNames(name, value, new CompareOptions().Systems) },
+        "--milena" => this with { MilenaProgram = Path.GetFullPath(value) },
+        "--baseline" => this with { BaselineProgram = Path.GetFullPath(value) },
+        "--nodes" when value is "1" or "3" => this with { Nodes = int.Parse(value, null) },
+        "--nodes" => throw Wrong($"--nodes takes 1 or 3, not '{value}'."),
+        "--rounds" => this with { Rounds = Integer(name, value, 1, MaxRounds) },
+        "--seconds" => this with { Duration = Seconds(name, value, 0.1) },
+        "--warm-up" => this with { ChosenWarmUp = Seconds(name, value, 0) },
+        "--scale" => this with { Scale = Number(name, value, 0.01, 6) },
+        "--json" => this with { JsonFile = Path.GetFullPath(value) },
+        _ => throw Wrong($"Unknown option '{name}'."),
+    };
+
+    private void CheckCombination()
+    {
+        if (Rows.FirstOrDefault(row => !FindSystems(row).Any()) is { } impossible)
+        {
+            throw Wrong($"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
+        }
+
+        var lacksSystem = new CompareOptions().Systems.Except(Systems).Any();
+        if (WritesPages && (IsTrial || lacksSystem || RowNames is not null))
+        {
+            throw Wrong("--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using Confluent.Kafka;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.</summary>
+/// <remarks>The nodes are cold afterwards, so this is the last row on the warm clusters.</remarks>
+internal sealed class ManyPartitionsRow(string name) : ClusterRow(name)
+{
+    private const int Topics = 50;
+    private const int PartitionsPerTopic = 100;
+    private const int TopicsPerRequest = 10;
+
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
+
+    public override bool IsRepeatable => false;
+
+    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    {
+        var topics = Enumerable.Range(0, options.ScaleCount(Topics)).Select(topic => $"many-{topic}").ToList();
+        var figures = new Dictionary<string, double>();
+
+        var creationStart = Stopwatch.GetTimestamp();
+        foreach (var chunk in topics.Chunk(TopicsPerRequest))
+        {
+            new ClusterAdmin(cluster).CreateTopics(chunk, PartitionsPerTopic);
+        }
+
+        figures[Units.Creation] = WriteToAllPartitions(cluster, topics, creationStart).TotalSeconds;
+
+        cluster.LeaveIdle(SettlingTime * options.Scale);
+        var cpuBefore = cluster.CpuSeconds;
+        cluster.LeaveIdle(IdleTime * options.Scale);
+        figures[Units.IdleCpu] = cluster.CpuSeconds - cpuBefore;
+        figures[Units.Memory] = cluster.ResidentMebibytes;
+        figures[Units.Files] = cluster.OpenFiles;
+
+        cluster.KillNodes();
+        cluster.LeaveIdle(Downtime);
+        var restart = Stopwatch.GetTimestamp();
+        cluster.LaunchNodes();
+        figures[Units.Start] = WriteToAllPartitions(cluster, topics, restart).TotalSeconds;
+
+        // Nodes that have just started are busy, and would slow down the next system's turn.
+        cluster.KillNodes();
+        cluster.SyncDisk();
+        return figures;
+    }
+
+    private static TimeSpan WriteToAllPartitions(MeasuredCluster cluster, List<string> topics, long start)
+    {
+        var partitions = topics.SelectMany(topic => Enumerable.Range(0, PartitionsPerTopic).Select(index => new TopicPartition(topic, index)));
+        return FirstRecords.WriteToAll(cluster, [.. partitions], new ProducerConfig { LingerMs = 50, ReconnectBackoffMaxMs = 200 }, start);
+    }
+}

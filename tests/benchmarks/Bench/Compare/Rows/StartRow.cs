@@ -1,0 +1,27 @@
+using System.Diagnostics;
+using Confluent.Kafka;
+
+namespace Milena.Bench.Compare;
+
+/// <summary>The time from the start of a new node until it acknowledges a record, in a topic that it creates on the way.</summary>
+internal sealed class StartRow(string name) : ClusterRow(name, ClusterSetup.Fresh)
+{
+    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    {
+        // The client's default pauses would count as start time.
+        var settings = new ProducerConfig
+        {
+            LingerMs = 0,
+            ReconnectBackoffMs = 5,
+            ReconnectBackoffMaxMs = 20,
+            RetryBackoffMs = 10,
+            TopicMetadataRefreshFastIntervalMs = 20,
+            AllowAutoCreateTopics = true,
+        };
+        cluster.FormatStorage();
+        var start = Stopwatch.GetTimestamp();
+        cluster.LaunchNodes();
+        var elapsed = FirstRecords.WriteToAll(cluster, [new TopicPartition("first", Partition.Any)], settings, start);
+        return new() { [Units.Start] = elapsed.TotalSeconds };
+    }
+}
