@@ -1,0 +1,52 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Milena.Bench;
+using Milena.Bench.Compare;
+using Milena.Support;
+
+namespace Milena.Faults.Tests.Bench;
+
+/// <summary><c>bench compare</c> as a user starts it, with the shortest rounds.</summary>
+[Trait("Set", "Full")]
+public sealed class CompareCommandTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-compare-");
+
+    private string JsonFile => Path.Combine(_folder.FullName, "figures.json");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [SkippableFact]
+    public void The_chosen_rows_are_measured_on_each_system_that_has_them()
+    {
+        var output = RunTrial("--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,commits").EnsureSuccess();
+
+        var samples = JsonSerializer.Deserialize<FigureSample[]>(File.ReadAllText(JsonFile), JsonSerializerOptions.Web)!;
+        Assert.Equal(
+            ["durable floor", "durable milena", "fetch-1m floor", "fetch-1m milena", "waiting milena", "commits milena"],
+            samples.Where(sample => sample is { Unit: "p99 ms", Value: > 0 }).Select(sample => $"{sample.Row} {sample.System}"));
+        Assert.StartsWith("A trial", output);
+        Assert.Matches(@"\nfetch-1m +MB/s( +[\d.,]+){3}\n", output);
+    }
+
+    [SkippableTheory]
+    [InlineData("durable")]
+    [InlineData("memory")]
+    public void A_node_that_ends_gives_an_error_and_no_figure(string row)
+    {
+        var result = RunTrial("--systems", "milena", "--baseline", "/bin/false", "--rows", row);
+
+        Assert.Equal(BenchException.Failed, result.ExitCode);
+        Assert.Contains("baseline failed: A node has ended with exit code 1", result.Error);
+        Assert.DoesNotContain(row, result.Output);
+        Assert.False(File.Exists(JsonFile));
+    }
+
+    private ProgramResult RunTrial(params string[] arguments)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "The load uses epoll");
+        string[] trial = ["--rounds", "1", "--seconds", "0.1", "--warm-up", "0", "--scale", "0.01", "--json", JsonFile];
+        var program = Path.Combine(AppContext.BaseDirectory, "bench.dll");
+        return ExternalProgram.Run(new ProcessStartInfo("dotnet", [program, "compare", .. trial, .. arguments]));
+    }
+}
