@@ -6,7 +6,8 @@ namespace Milena.Repository.Tests;
 
 /// <summary>Runs the examples of the guides in <c>docs/develop</c>.</summary>
 [Trait("Set", "Full")]
-public sealed class DeveloperGuideTests
+[Collection(SharedReader.Collection)]
+public sealed class DeveloperGuideTests(SharedReader shared)
 {
     private static readonly Page KafkaClients = Page.Guide("develop/clients");
 
@@ -15,7 +16,7 @@ public sealed class DeveloperGuideTests
     {
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         Clients.Need("javac", "apt-get install default-jdk-headless");
-        using var reader = new ReaderOfGuide();
+        var reader = shared.Reader;
         Save(reader, "java", "Books.java");
         Assert.Equal("Emma\n", reader.Run($"java {string.Join(' ', QuickJava.ClientOptions)} -cp '{KafkaProcess.Libraries}/*' Books.java"));
     }
@@ -24,7 +25,7 @@ public sealed class DeveloperGuideTests
     public void The_Go_program_reads_its_record()
     {
         Clients.Need("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev");
-        using var reader = new ReaderOfGuide();
+        var reader = shared.Reader;
         var source = Save(reader, "go", "books.go");
         // With an empty cache, Go compiles the client library too.
         var output = Clients.Run("env", null, ["GO111MODULE=off", "GOPATH=/usr/share/gocode", "go", "run", source], 3 * Wait.Timeout);
@@ -35,14 +36,14 @@ public sealed class DeveloperGuideTests
     public void The_Python_program_reads_its_record()
     {
         Clients.NeedPythonModules("apt-get install python3-confluent-kafka", "confluent_kafka");
-        using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
+        var node = shared.Reader.Node;
         Assert.Equal("Emma\n", Clients.Python(KafkaClients.TheBlock("python", Page.Address).At(node).Text));
     }
 
     [SkippableFact]
     public void A_topic_with_validation_takes_only_records_with_a_schema()
     {
-        using var reader = new ReaderOfGuide(services: "registry");
+        var reader = shared.Reader;
         var output = reader.Run(Page.Guide("develop/schemas").TheBlock("bash", "milena schema register"));
         Assert.EndsWith("{\"title\":\"Emma\"}\n", output, StringComparison.Ordinal);
         var failure = Assert.Throws<InvalidOperationException>(() => reader.Run("milena produce books-catalog --value Emma --value-format text"));
@@ -54,7 +55,7 @@ public sealed class DeveloperGuideTests
     {
         Clients.Need("kcat", "apt-get install kcat");
         var page = Page.Guide("develop/delayed-delivery");
-        using var reader = new ReaderOfGuide();
+        var reader = shared.Reader;
         Assert.EndsWith("not shipped yet\n", reader.Run(page.TheBlock("bash", "kcat")), StringComparison.Ordinal);
         Assert.Equal("", await CSharpProgram.RunAsync($"""
             using Milena.Client;
@@ -68,7 +69,7 @@ public sealed class DeveloperGuideTests
     {
         Clients.Need("curl", "apt-get install curl");
         var page = Page.Guide("develop/schema-rules");
-        using var reader = new ReaderOfGuide(services: "registry");
+        var reader = shared.Reader;
         var failure = Assert.Throws<InvalidOperationException>(() => reader.Run(page.TheBlock("bash", "milena produce")));
         // The exception also quotes the script, whose comment has only the beginning of this text.
         Assert.Contains("Rule failed: positive. Expr failed", failure.Message, StringComparison.Ordinal);
@@ -82,7 +83,7 @@ public sealed class DeveloperGuideTests
     {
         Clients.Need("curl", "apt-get install curl");
         Clients.Need("jq", "apt-get install jq");
-        using var reader = new ReaderOfGuide(services: "rest");
+        var reader = shared.Reader;
         var output = reader.Run(Page.Guide("develop/rest-proxy").TheBlock("bash", example));
         Assert.Contains($"{{\"title\":\"{title}\"}}", output, StringComparison.Ordinal);
     }
@@ -93,7 +94,7 @@ public sealed class DeveloperGuideTests
         Clients.Need("curl", "apt-get install curl");
         Clients.Need("jq", "apt-get install jq");
         var page = Page.Guide("develop/event-store-access");
-        using var reader = new ReaderOfGuide(services: ["rest", "sql"]);
+        var reader = shared.Reader;
         Assert.EndsWith("{\"amount\":-30}\n{\"amount\":5}\n", reader.Run(page.TheBlock("bash", "milena key")), StringComparison.Ordinal);
         Assert.StartsWith("""{"version":3}{"version":3,"records":[{""", reader.Run(page.TheBlock("bash", "curl")), StringComparison.Ordinal);
         var lines = SqlGuideTests.Run(reader, page.TheBlock("sql", "EXPLAIN"));

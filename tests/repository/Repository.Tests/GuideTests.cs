@@ -6,7 +6,8 @@ namespace Milena.Repository.Tests;
 
 /// <summary>Does what the guides in <c>docs</c> tell their reader to do.</summary>
 [Trait("Set", "Full")]
-public sealed class GuideTests
+[Collection(SharedReader.Collection)]
+public sealed class GuideTests(SharedReader shared)
 {
     private static readonly Page Start = Page.Guide("start");
 
@@ -41,27 +42,17 @@ public sealed class GuideTests
     }
 
     [SkippableFact]
-    public void The_command_line_finds_the_larger_order()
-    {
-        using var reader = new ReaderOfGuide();
-        FindLargerOrder(reader);
-    }
+    public void The_command_line_finds_the_larger_order() => FindLargerOrder(shared.Reader);
 
     [SkippableFact]
     public void Each_line_of_the_tour_prints_what_is_said_of_it()
     {
         Clients.Need("kcat", "apt-get install kcat");
-        Clients.Need("bash", "the page's lines are bash");
-        using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators]);
-        RunTour(node);
+        RunTour(shared.Reader.Node);
     }
 
     [SkippableFact]
-    public void The_first_connector_loads_the_crates_and_SQL_finds_them()
-    {
-        using var reader = new ReaderOfGuide(services: ["registry", "connect", "sql"]);
-        LoadAndQueryCrates(reader);
-    }
+    public void The_first_connector_loads_the_crates_and_SQL_finds_them() => LoadAndQueryCrates(shared.Reader);
 
     [SkippableFact]
     public void The_examples_of_connectors_bring_data_in_and_out()
@@ -71,7 +62,7 @@ public sealed class GuideTests
         string[] expected = ["""{"id":2,"title":"Ulysses","copies":5}""", "Dracula", "1|Alice", "running"];
         var blocks = Page.Guide("connect/README").Blocks.Select(block => $"{Worker}\n{block.With("milena connect", "connect").Text}").ToList();
         Assert.Equal(expected.Length, blocks.Count);
-        using var reader = new ReaderOfGuide(services: ["registry", "connect"]);
+        var reader = shared.Reader;
         foreach (var (block, printed) in blocks.Zip(expected))
         {
             Assert.Contains(printed, reader.Run(block), StringComparison.Ordinal);
@@ -82,7 +73,7 @@ public sealed class GuideTests
     public async Task A_share_group_takes_the_job_and_is_listed()
     {
         var page = Page.Guide("develop/share-groups");
-        using var reader = new ReaderOfGuide();
+        var reader = shared.Reader;
         reader.Run(page.TheBlock("bash", "milena produce"));
         var output = await CSharpProgram.RunAsync(page.TheBlock("csharp", Page.Address).At(reader.Node).Text);
         Assert.Equal("resize a picture" + Environment.NewLine, output);
@@ -135,9 +126,11 @@ public sealed class GuideTests
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
         var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "crates").Text}END");
+        // A query's number depends on the statements that the node has run before.
+        output = Regex.Replace(output, @"CSAS_HEAVY_CRATES_\d+", "CSAS_HEAVY_CRATES_N");
         string[] expected =
         [
-            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_1", "FRUIT,ORIGIN,KG", "apple,Italy,40",
+            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_N", "FRUIT,ORIGIN,KG", "apple,Italy,40",
         ];
         Assert.Equal(expected, output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }

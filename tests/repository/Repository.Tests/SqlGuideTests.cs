@@ -4,12 +4,13 @@ namespace Milena.Repository.Tests;
 
 /// <summary>Types the examples of <c>docs/sql</c> into <c>milena sql</c>. Blocks that show syntax are marked as text, and do not run.</summary>
 [Trait("Set", "Full")]
-public sealed class SqlGuideTests
+[Collection(SharedReader.Collection)]
+public sealed class SqlGuideTests(SharedReader shared)
 {
     [SkippableFact]
     public void The_first_example_and_the_pull_query_find_the_sales()
     {
-        using var reader = new ReaderOfGuide(services: ["sql"]);
+        var reader = shared.Reader;
 
         Assert.Equal(["SHOP,COPIES", "Oslo,2", "TITLE,SOLD", "Emma,2", "Ulysses,1"], Run(reader, SqlOf("README"))[^5..]);
         Assert.Equal(["SHOP,SOLD", "Oslo,2", "Lima,1"], Run(reader, SqlOf("pull-queries")));
@@ -18,7 +19,7 @@ public sealed class SqlGuideTests
     [SkippableFact]
     public void The_hopping_window_counts_two_visits_and_the_other_queries_start()
     {
-        using var reader = new ReaderOfGuide(services: ["sql"]);
+        var reader = shared.Reader;
 
         var lines = Run(reader, SqlOf("queries"));
 
@@ -29,7 +30,7 @@ public sealed class SqlGuideTests
     [SkippableFact]
     public void The_example_of_each_statement_runs()
     {
-        using var reader = new ReaderOfGuide(services: ["registry", "connect", "sql"]);
+        var reader = shared.Reader;
 
         var lines = Run(reader, SqlOf("statements").With("/tmp/", $"{reader.Run("pwd").TrimEnd()}/"));
 
