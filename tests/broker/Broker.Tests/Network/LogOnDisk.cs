@@ -37,6 +37,18 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         return slice.ToArray();
     }
 
+    /// <summary>Checks that the response has one partition for each read, with the bytes of that read.</summary>
+    public void AssertRecordsMatch((long Offset, int MaxBytes)[] reads, FetchResponse response)
+    {
+        var partitions = response.Responses[0].Partitions;
+        Assert.Equal(reads.Length, partitions.Count);
+        // One by one: xunit boxes each byte of an array that is within a collection, which takes seconds.
+        foreach (var (read, partition) in reads.Zip(partitions))
+        {
+            Assert.Equal(BytesOf(read.Offset, read.MaxBytes), partition.Records.Memory.ToArray());
+        }
+    }
+
     /// <summary>The system forgets what it holds of the files: whoever reads them waits for the disk.</summary>
     public void EvictFromMemory()
     {

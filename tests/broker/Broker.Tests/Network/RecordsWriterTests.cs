@@ -47,10 +47,7 @@ public class RecordsWriterTests : SocketTest
         {
             var frame = await client.ReadFrameAsync();
             Assert.Equal(id, RawClient.CorrelationIdOf(frame));
-            var partitions = Decode(frame).Responses[0].Partitions;
-            Assert.Equal(
-                responses[id].Select(part => log.BytesOf(part.Offset, part.MaxBytes)),
-                partitions.Select(partition => partition.Records.Memory.ToArray()));
+            log.AssertRecordsMatch(responses[id], Decode(frame));
             foreach (var source in sources[id])
             {
                 await source.DisposedAsync();

@@ -40,9 +40,7 @@ public class TlsTests : SocketTest, IDisposable
             LogOnDisk.Respond([.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
         var frame = await client.ReadFrameAsync();
         Assert.True(ApiCatalog.TryReadResponse((short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var response));
-        Assert.Equal(
-            parts.Select(part => log.BytesOf(part.Offset, part.MaxBytes)),
-            ((FetchResponse)response).Responses[0].Partitions.Select(partition => partition.Records.Memory.ToArray()));
+        log.AssertRecordsMatch(parts, (FetchResponse)response);
     }
 
     [Fact]

@@ -113,7 +113,8 @@ public sealed class IndexSearchTests
                     }
                     break;
             }
-            Assert.Equal(model, Enumerable.Range(0, index.Count).Select(i => index.At(i).Offset));
+            // As arrays, which xunit compares without boxing.
+            Assert.Equal(model.ToArray(), Enumerable.Range(0, index.Count).Select(i => index.At(i).Offset).ToArray());
             var wanted = random.NextInt64(model.Count > 0 ? model[^1] + 3 : 3);
             Assert.Equal(model.FindLast(offset => offset <= wanted), index.Floor(wanted).Offset);
         }
