@@ -57,13 +57,17 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await second.CommitAsync(Deadline);
     }
 
+    /// <remarks>Each case waits until a record's lock expires, so both run at the same time.</remarks>
+    [SkippableFact]
+    public Task A_commit_reports_an_acceptance_that_was_lost_before_it() =>
+        Task.WhenAll(CheckLostAcceptanceAsync(acceptsFirst: false), CheckLostAcceptanceAsync(acceptsFirst: true));
+
     /// <param name="acceptsFirst">The connection breaks with the acceptance on its way; otherwise before the record is accepted.</param>
-    [SkippableTheory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_commit_reports_an_acceptance_that_was_lost_before_it(bool acceptsFirst)
+    private async Task CheckLostAcceptanceAsync(bool acceptsFirst)
     {
         var name = $"lost-acceptance-{acceptsFirst}";
+        // The broker's minimum. A much shorter lock could also expire before the last commit on a busy machine.
+        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(name, 1);
         await SendAsync(name, 0, 0, 1);
         var (inHand, broken, restarted) = (NewEvent(), NewEvent(), NewEvent());
