@@ -10,7 +10,7 @@ public static class QuickJava
     public static IReadOnlyList<string> Options { get; } =
         ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-XX:-UsePerfData"];
 
-    /// <summary>For Kafka's clients and tools. Log4j's simple logger starts sooner, and keeps its errors out of the standard output.</summary>
+    /// <summary>For all of Kafka's programs. Log4j's simple logger starts sooner, and keeps its errors out of the standard output.</summary>
     public static IReadOnlyList<string> ClientOptions { get; } =
         [.. Options, "-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory"];
 }

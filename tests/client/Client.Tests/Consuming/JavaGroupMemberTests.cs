@@ -45,7 +45,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
         var name = assignor switch { "range" => "RangeAssignor", "sticky" => "StickyAssignor", _ => "CooperativeStickyAssignor" };
         string[] arguments =
         [
-            .. QuickJava.Options, "-Xmx256M", "-cp", $"{KafkaProcess.Libraries}/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",
+            .. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{KafkaProcess.Libraries}/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",
             "--bootstrap-server", Address, "--topic", topic, "--group", $"mixed-{assignor}",
             "--command-property", $"partition.assignment.strategy=org.apache.kafka.clients.consumer.{name}",
             "--command-property", "heartbeat.interval.ms=200",

@@ -72,7 +72,8 @@ public sealed class KafkaProcess : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private RunningProgram Start() => new(["java", .. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", "kafka.Kafka", Properties]);
+    private RunningProgram Start() =>
+        new(["java", .. QuickJava.ClientOptions, "-Xmx512M", "-cp", $"{Libraries}/*", "kafka.Kafka", Properties]);
 
     private bool Responds()
     {

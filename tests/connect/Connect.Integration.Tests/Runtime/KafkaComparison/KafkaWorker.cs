@@ -21,6 +21,8 @@ internal sealed class KafkaWorker : IDisposable
                 $"bootstrap.servers={broker}",
                 "group.id=connect-cluster",
                 $"listeners={Address.ToString().TrimEnd('/')}",
+                // The default also scans every class of every jar, and finds the same plug-ins.
+                "plugin.discovery=service_load",
                 .. topics,
                 .. settings.Select(setting => $"{setting.Key}={setting.Value}")
             ]);
