@@ -167,11 +167,12 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     [Fact]
     public async Task A_client_that_does_not_read_holds_nothing_up_but_itself()
     {
-        const int count = 40_000;
+        // 40 MB in all, more than the buffers on the way hold.
+        const int count = 4_000;
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         await using var slow = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records");
-        var value = new string('x', 1000);
+        var value = new string('x', 10_000);
         for (var i = 0; i < count; i++)
         {
             await cluster.Rest.Client.PostAsync(topic, "", $"{i} {value}");
