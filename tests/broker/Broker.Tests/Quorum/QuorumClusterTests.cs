@@ -82,11 +82,21 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Start(_nodes);
         var stopped = await QuorumNode.LeaderAsync(_nodes);
         await stopped.AppendAsync("before");
-        var clock = Stopwatch.StartNew();
+        var epoch = stopped.LeadsInEpoch;
         await stopped.StopAsync();
-        var leader = await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != stopped)]);
+
+        // A new leader alone shows no handover: the others also elect one when they find the old one gone.
+        QuorumNode[] others = [.. _nodes.Where(node => node != stopped)];
+        foreach (var node in others)
+        {
+            var resignations = node.ReceivedRequests.OfType<EndQuorumEpochRequest>().Select(request => request.Topics[0].Partitions[0]);
+            var resignation = Assert.Single(resignations, ended => ended.LeaderEpoch == epoch);
+            Assert.Equal(others.Select(other => other.Id), resignation.PreferredCandidates.Select(next => next.CandidateId).Order());
+        }
+
+        var leader = await QuorumNode.LeaderAsync(others);
         await leader.AppendAsync("after");
-        _output.WriteLine($"stop to the next decision: {clock.ElapsedMilliseconds} ms");
+        Assert.Equal(["before", "after"], leader.Topics);
     }
 
     [Fact]

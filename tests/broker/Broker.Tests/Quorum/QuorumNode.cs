@@ -48,6 +48,8 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <summary>Names of the topics decided, in order, since the last start; those of a snapshot in the order of their names.</summary>
     public ConcurrentQueue<string> Topics { get; } = [];
 
+    public ConcurrentQueue<IRequestMessage> ReceivedRequests { get; } = [];
+
     /// <summary>What a node would keep of the decisions.</summary>
     public MetadataStore Store { get; private set; } = new();
 
@@ -75,7 +77,8 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         var environment = new LogEnvironment(PhysicalDisk.Instance, StallFreeClock.Instance, new Random(Id), this);
         var self = new QuorumIdentity("cluster", Voter.Key, Voter.Endpoints);
         var log = QuorumLog.Open(_directory, _wasClean, environment, LogSettings);
-        Log = ReplicatedMetadataLog.Open(new QuorumConfiguration(self, first, [.. bootstrap], Settings), log, Transport, environment, new Random(Id));
+        var transport = new RecordingTransport(Transport, ReceivedRequests);
+        Log = ReplicatedMetadataLog.Open(new QuorumConfiguration(self, first, [.. bootstrap], Settings), log, transport, environment, new Random(Id));
         Log.Start(this);
     }
 
@@ -151,4 +154,24 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     }
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"The disk failed under {logDirectory}: {error}");
+
+    private sealed class RecordingTransport(IQuorumTransport inner, ConcurrentQueue<IRequestMessage> received) : IQuorumTransport
+    {
+        public event Action<QuorumPeer>? Rejected
+        {
+            add => inner.Rejected += value;
+            remove => inner.Rejected -= value;
+        }
+
+        public void Serve(QuorumRequestHandler handler) => inner.Serve((request, stopping) =>
+        {
+            received.Enqueue(request);
+            return handler(request, stopping);
+        });
+
+        public Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout) =>
+            inner.SendAsync(to, request, timeout);
+
+        public ValueTask DisposeAsync() => inner.DisposeAsync();
+    }
 }
