@@ -65,6 +65,19 @@ public class SaslLoginTests : SocketTest
     }
 
     [Fact]
+    public async Task A_client_that_never_logs_in_is_closed_by_the_login_timeout()
+    {
+        await using var server = await StartAsync();
+        using var client = server.Connect();
+        client.Send(ApiKey.ApiVersions, 0, 9, new ApiVersionsRequest());
+        Assert.Equal(9, await client.ReadCorrelationIdAsync());
+        await server.PassUntilAsync(client.ClosedAsync("no login"), TimeSpan.FromSeconds(32));
+
+        // The idle timeout would close the connection too, but with another reason.
+        await _logs.WhenLoggedAsync("or not authenticated, within");
+    }
+
+    [Fact]
     public async Task A_connection_is_good_for_one_wrong_password()
     {
         var passwords = new CountedPasswords();
