@@ -32,6 +32,24 @@ public sealed class CrashRecoveryTests
         Assert.Equal(new EpochStart(1, 0), Assert.Single(fixture.Open(cleanShutdown: true).LeaderEpochs.Starts));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void New_segments_survive_a_power_cut_once_they_are_flushed(int seed)
+    {
+        var fixture = new LogFixture(seed: seed);
+        fixture.Disk.ForgetsNames = true;
+        for (var cut = 0; cut < 10; cut++)
+        {
+            fixture.Log.Roll();
+            fixture.Append(Batches.Plain());
+            fixture.Log.Flush();
+            var flushed = LogFixture.ReadAll(fixture.Log);
+            Assert.Equal(flushed, LogFixture.ReadAll(fixture.CrashAndReopen()));
+        }
+    }
+
     [Fact]
     public void A_segment_of_an_earlier_epoch_than_the_one_before_it_is_what_a_truncation_took_away()
     {

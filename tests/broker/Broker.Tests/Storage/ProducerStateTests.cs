@@ -19,6 +19,24 @@ public sealed class ProducerStateTests
     }
 
     [Fact]
+    public void Producers_are_rebuilt_from_the_log_when_any_byte_of_their_snapshot_is_damaged()
+    {
+        Append(sequence: 0, records: 3);
+        var producers = _fixture.Reopen().DescribeProducers();
+        Assert.Equal(2, Assert.Single(producers).LastSequence);
+        var path = LogFiles.Path(LogFixture.Folder, 3, LogFiles.SnapshotSuffix);
+        var snapshot = _fixture.Disk.Content(path);
+        Assert.NotEmpty(snapshot);
+        for (var position = 0; position < snapshot.Length; position++)
+        {
+            _fixture.Log.Close();
+            _fixture.Disk.CorruptByte(path, position);
+            _fixture.Replace(_fixture.Open(cleanShutdown: true));
+            Assert.Equal(producers, _fixture.Log.DescribeProducers());
+        }
+    }
+
+    [Fact]
     public void The_last_five_batches_are_remembered_and_an_older_one_is_out_of_order()
     {
         for (var i = 0; i < 6; i++) Append(sequence: i);
