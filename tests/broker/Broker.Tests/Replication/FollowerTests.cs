@@ -138,6 +138,36 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    public async Task A_follower_drops_its_own_epoch_where_the_leader_has_more_of_the_one_before()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        cluster.Network.Isolate(1, [2, 3]);
+        cluster.Network.Cut(2, 3);
+        var kept = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), acks: 1);
+        await ElectAsync(2);
+        var dropped = await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(records: 2), acks: 1);
+        Assert.Equal((1, 1), (kept.BaseOffset, dropped.BaseOffset));
+
+        // The first epoch ends at offset 6 on broker 1, and at offset 1 on broker 2.
+        await ElectAsync(1);
+        cluster.Network.HealAll();
+        await cluster.SyncedAsync(Orders);
+        Assert.Equal(6, cluster.Nodes[2].Find(Orders)!.Log.LogEndOffset);
+        AssertEqualBytes(cluster);
+
+        Task ElectAsync(int leader)
+        {
+            cluster.Controller.Elect(Orders, leader, unclean: true);
+            return cluster.WhenAsync(
+                $"all know that broker {leader} leads",
+                () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Leadership.Leader == leader)
+                    && cluster.Nodes[leader].Find(Orders)!.Leadership.IsLeader);
+        }
+    }
+
+    [Fact]
     public async Task An_epoch_in_which_nothing_was_written_does_not_keep_a_follower_from_its_leader()
     {
         await using var cluster = TestCluster.Start();
