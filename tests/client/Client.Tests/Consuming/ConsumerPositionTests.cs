@@ -121,6 +121,25 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     }
 
     [SkippableFact]
+    public async Task A_consumer_without_a_group_that_began_at_the_end_reads_all_of_an_added_partition()
+    {
+        const string Topic = "grown-while-read";
+        CreateTopic(Topic, 1);
+        await SendAsync(Topic, 0, 0, 1);
+        var options = new ConsumerOptions { OffsetReset = OffsetReset.Latest };
+        await using var consumer = Client.CreateConsumer<string, int>([Topic], group: null, options);
+        await ReadToAsync(consumer, () => HasReached(partition: 0, offset: 1), "the end of the first partition");
+
+        AddPartitions(Topic, 2);
+        await SendAsync(Topic, 1, 10, 3);
+        var records = await ReadToAsync(consumer, () => HasReached(partition: 1, offset: 3), "the end of the added partition");
+        Assert.Equal([10, 11, 12], records.Select(record => record.Value));
+
+        bool HasReached(int partition, long offset) =>
+            consumer.Assignment.Count > partition && consumer.Position(new TopicPartition(Topic, partition)) == offset;
+    }
+
+    [SkippableFact]
     public async Task Paused_partitions_keep_what_was_fetched_and_others_go_on()
     {
         CreateTopic("pause", 2);

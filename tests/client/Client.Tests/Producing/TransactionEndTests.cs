@@ -91,6 +91,36 @@ public sealed class TransactionEndTests
         Assert.Empty(_brokers.Written(0));
     }
 
+    /// <remarks>Otherwise the coordinator would take both for one transaction, and commit the abandoned records.</remarks>
+    [Fact]
+    public async Task A_transaction_whose_abort_failed_is_ended_before_the_next_one_begins()
+    {
+        await using var client = Connect();
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
+        await using (await producer.BeginTransactionAsync(_deadline))
+        {
+            await PostAsync(producer, 1);
+            await producer.FlushAsync(_deadline);
+            var failure = new EndTxnResponse { ErrorCode = ErrorCode.UnknownServerError };
+            _brokers.Other = request => request is EndTxnRequest ? failure : Respond(request);
+        }
+
+        var abandonedId = _producerIds;
+        var requests = new Recorded<IRequestMessage>();
+        _brokers.Other = request =>
+        {
+            requests.Add(request);
+            return Respond(request);
+        };
+        await using var next = await producer.BeginTransactionAsync(_deadline);
+
+        // InitProducerId aborts the producer's open transaction.
+        Assert.Equal(abandonedId, Assert.Single(requests.OfType<InitProducerIdRequest>()).ProducerId);
+        await PostAsync(producer, 2);
+        await next.CommitAsync(_deadline);
+        Assert.NotEqual(abandonedId, Assert.Single(requests.OfType<EndTxnRequest>()).ProducerId);
+    }
+
     private IResponseMessage? Respond(IRequestMessage request)
     {
         switch (request)
