@@ -137,7 +137,8 @@ internal sealed class SimulatedTasks
             var hasWritten = _uncommitted.Written.Count > 0;
             while (_uncommitted.Written.TryDequeue(out var record))
             {
-                Assert.True(record.Key?.Length + record.Value?.Length is not > 1 << 20, $"A record of {record.Topic} is too large for a broker.");
+                var bytes = (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
+                Assert.True(bytes <= 1 << 20, $"A record of {record.Topic} is too large for a broker.");
                 _cluster.LogOf(record.Topic, record.Partition ?? 0).Add(record);
             }
 
