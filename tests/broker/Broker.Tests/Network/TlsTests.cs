@@ -151,6 +151,9 @@ public class TlsTests : SocketTest, IDisposable
         using var client = server.Connect();
         client.Send(22, 3, 1);
         await server.PassUntilAsync(client.ClosedAsync("half a greeting"), TimeSpan.FromSeconds(32));
+
+        // The idle timeout would close the connection too, but with another reason.
+        await _logs.WhenLoggedAsync("it has not set up TLS");
     }
 
     [Theory]

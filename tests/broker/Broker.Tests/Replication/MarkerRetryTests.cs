@@ -26,7 +26,7 @@ public sealed class MarkerRetryTests
         await using var leader = new RejectingLeader(error);
         await using var requests = new BrokerRequests(node.Host, leader);
         var writer = new MarkerWriter(node.Host, new CoordinatorDirectory());
-        var delivery = new MarkerDelivery(node.Id, node.Metadata, writer, requests, TimeProvider.System);
+        var delivery = new MarkerDelivery(node.Id, node.Metadata, writer, requests, TimeProvider.System, node.NodeOutput);
 
         var markers = new WriteMarkers("payer", ProducerId: 7, Epoch: 0, Commit: true, Version: 0, [new("remote", 0), new("remote", 1)]);
         await delivery.RunAsync(markers, leaderEpoch: 0, Wait.Token()).InTime();
