@@ -20,6 +20,11 @@ if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
     return WindowsService.Run(NodeModules.All, args);
 }
 
+if (OperatingSystem.IsWindows())
+{
+    WindowsConsole.PrintUnicode();
+}
+
 // After a plus, it has the commit that the program was built from, where that is known.
 var version = typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
 return await new CommandList(NodeModules.All, version).RunAsync(args, new Terminal(Console.Out, Console.Error)

@@ -21,11 +21,14 @@ internal sealed class RecordLines : IDisposable
         }
         else if (Console.IsInputRedirected)
         {
-            (_stream, _encoding) = (UserFiles.OpenInput(), Encoding.GetEncoding(Console.InputEncoding.CodePage));
+            _stream = UserFiles.OpenInput();
+            // The code page of a Windows console describes the keyboard. It says nothing about files and pipes.
+            _encoding = OperatingSystem.IsWindows() ? Encoding.UTF8 : Encoding.GetEncoding(Console.InputEncoding.CodePage);
         }
         else if (terminal.ReadLine is not null)
         {
-            terminal.Errors.WriteLine("Type a value and Enter for each record, and Ctrl+D at the end.");
+            var endKeys = OperatingSystem.IsWindows() ? "Ctrl+Z and Enter" : "Ctrl+D";
+            terminal.Errors.WriteLine($"Type a value and Enter for each record, and {endKeys} at the end.");
         }
 
         _start = CanRepeat ? _stream!.Position : 0;

@@ -1,0 +1,26 @@
+using System.Text;
+
+namespace Milena.Node;
+
+/// <summary>On Windows, .NET prints in the console's code page, which turns most of the world's letters into question marks.</summary>
+internal static class WindowsConsole
+{
+    /// <summary>Shows all letters on the screen, and gives files and pipes the same bytes as on other systems.</summary>
+    public static void PrintUnicode()
+    {
+        // With UTF-8 here, .NET would change the code page, and it would stay changed in the user's shell.
+        Console.OutputEncoding = Encoding.Unicode;
+        if (Console.IsOutputRedirected)
+        {
+            Console.SetOut(CreateWriter(Console.OpenStandardOutput()));
+        }
+
+        if (Console.IsErrorRedirected)
+        {
+            Console.SetError(CreateWriter(Console.OpenStandardError()));
+        }
+    }
+
+    private static StreamWriter CreateWriter(Stream stream) =>
+        new(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)) { AutoFlush = true, NewLine = "\n" };
+}
