@@ -63,7 +63,8 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
     private static StoreContents ReadPkcs12(byte[] content, string? password)
     {
-        var all = X509CertificateLoader.LoadPkcs12Collection(content, password);
+        // On Windows, CertificateStores exports the key, which the system refuses by default.
+        var all = X509CertificateLoader.LoadPkcs12Collection(content, password, X509KeyStorageFlags.Exportable);
         return new StoreContents(all.FirstOrDefault(certificate => certificate.HasPrivateKey), all);
     }
 }
