@@ -62,7 +62,8 @@ public static class TimeZones
 
         try
         {
-            return TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(name));
+            var zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(name));
+            return ZoneIds.RestoreName(zone, name);
         }
         catch (Exception e)
             when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException or ArgumentException)

@@ -29,6 +29,18 @@ internal static class ZoneIds
         return status <= 0 && length > 0 ? new string(id, 0, length) : name;
     }
 
+    /// <summary>Gives a zone the name that it was found by, so that formatted times do not show Windows' id.</summary>
+    public static TimeZoneInfo RestoreName(TimeZoneInfo zone, string name)
+    {
+        if (Translate is null || zone.Id == name)
+        {
+            return zone;
+        }
+
+        return TimeZoneInfo.CreateCustomTimeZone(
+            name, zone.BaseUtcOffset, zone.DisplayName, zone.StandardName, zone.DaylightName, zone.GetAdjustmentRules());
+    }
+
     private static GetWindowsId? FindTranslation()
     {
         if (NativeLibrary.TryLoad(Path.Combine(Environment.SystemDirectory, "icu.dll"), out var icu)
