@@ -29,7 +29,7 @@ public sealed class EmulatedPrograms : IDisposable
         if (!Directory.Exists(folder))
         {
             var script = Checkout.InProject("Repository.Tests", "Systems", "lay-out.sh");
-            Clients.Run("bash", null, [script, systems, PublishBuild(), system, folder]);
+            Clients.Run("bash", null, [script, systems, PublishBuild(), system, folder], timeout: TimeSpan.FromMinutes(35));
             if (system == Windows)
             {
                 StartWine();

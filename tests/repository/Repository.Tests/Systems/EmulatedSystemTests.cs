@@ -2,21 +2,24 @@ using System.Text;
 using Milena.Compatibility.Tests.Conformance;
 using Milena.Protocol;
 using Milena.Support;
+using Xunit.Abstractions;
 
 namespace Milena.Repository.Tests.Systems;
 
 /// <summary>The real program for Windows under Wine, and for ARM64 under qemu-user. kcat runs on this machine.</summary>
 [Trait("Set", "Full")]
 [Collection(BuildScript.Collection)]
-public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixture<EmulatedPrograms>
+public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHelper output) : IClassFixture<EmulatedPrograms>
 {
     private const int RecordsPerWrite = 20_000;
 
     /// <summary>An emulated node pauses for many seconds while it compiles code, and must not be taken for failed.</summary>
     private static readonly string[] LongTimeouts =
     [
-        "--set", "controller.quorum.fetch.timeout.ms=15000", "--set", "controller.quorum.election.timeout.ms=5000",
-        "--set", "controller.quorum.request.timeout.ms=15000",
+        "--set", "controller.quorum.fetch.timeout.ms=60000", "--set", "controller.quorum.election.timeout.ms=10000",
+        "--set", "controller.quorum.request.timeout.ms=90000", "--set", "replica.lag.time.max.ms=300000",
+        "--set", "broker.session.timeout.ms=240000", "--set", "broker.heartbeat.interval.ms=2000",
+        "--set", "akka.actor.creation-timeout=10m",
     ];
 
     public static TheoryData<string> Systems => [EmulatedPrograms.Windows, EmulatedPrograms.Arm];
@@ -37,7 +40,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixtu
     {
         var program = programs.Prepare(system);
         string[] topics = ["orders", "ORDERS", "orders.", "con", "nul.x", new('x', 249)];
-        using var node = new NodeProcess { Executable = program };
+        using var node = CreateNode(program, id: 1);
         node.Start();
         foreach (var topic in topics)
         {
@@ -45,6 +48,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixtu
         }
 
         var written = topics.ToDictionary(topic => topic, topic => Produce(node, topic));
+        written["orders"] += Produce(node, "orders", records: 1_000_000);
         node.Kill();
         node.Start();
 
@@ -61,9 +65,9 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixtu
     public async Task Three_nodes_keep_their_records_when_the_leader_is_killed(string system)
     {
         var program = programs.Prepare(system);
-        using var first = new NodeProcess { Executable = program };
-        using var second = new NodeProcess { Executable = program };
-        using var third = new NodeProcess { Executable = program };
+        using var first = CreateNode(program, id: 1);
+        using var second = CreateNode(program, id: 2);
+        using var third = CreateNode(program, id: 3);
         NodeProcess[] nodes = [first, second, third];
         await StartClusterAsync(nodes);
         CreateTopic(first, "orders", replicas: 3);
@@ -77,6 +81,26 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixtu
         written += Produce(survivor, "orders");
         Assert.Equal(written, Consume(survivor, "orders"));
     }
+
+    [SkippableFact]
+    public void Pipes_carry_UTF8_whatever_code_page_the_Windows_console_has()
+    {
+        const string Line = "Köln 東京";
+        var program = programs.Prepare(EmulatedPrograms.Windows);
+        Clients.Need("script", "apt-get install bsdutils");
+        using var reader = new ReaderOfGuide();
+        CreateTopic(reader.Node, "cities", replicas: 1);
+
+        // Wine gives a program a console, with code page 437, only if it runs in a terminal.
+        reader.Run($"""script --quiet --return --command "echo {Line} | '{program}' produce cities" /dev/null""");
+        Assert.Equal($"{Line}\n", Consume(reader.Node, "cities"));
+
+        reader.Run($"""script --quiet --return --command "'{program}' consume cities --from earliest --values-only >read" /dev/null""");
+        Assert.Equal($"{Line}\n", reader.Run("cat read"));
+    }
+
+    private NodeProcess CreateNode(string program, int id) =>
+        new() { Executable = program, Timeout = 2 * Wait.Timeout, OnLine = line => output.WriteLine($"node {id}: {line}") };
 
     private static async Task StartClusterAsync(NodeProcess[] nodes)
     {
@@ -118,10 +142,10 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs) : IClassFixtu
     }
 
     /// <returns>The acknowledged lines. No other call writes the same.</returns>
-    private static string Produce(NodeProcess node, string topic)
+    private static string Produce(NodeProcess node, string topic, int records = RecordsPerWrite)
     {
         var mark = Guid.NewGuid();
-        var lines = string.Concat(Enumerable.Range(0, RecordsPerWrite).Select(number => $"{mark} {number}\n"));
+        var lines = string.Concat(Enumerable.Range(0, records).Select(number => $"{mark} {number}\n"));
         Clients.Kcat(Encoding.UTF8.GetBytes(lines), "-b", node.Address, "-t", topic, "-P", "-X", "enable.idempotence=true");
         return lines;
     }

@@ -12,14 +12,25 @@ cp --remove-destination "$build"/*.dll "$folder"
 
 if [ "$system" = win-x64 ]; then
   families=(win)
+  target=(--targetos:windows --targetarch:x64)
   command=(env WINEPREFIX="$folder/wine" WINEDEBUG=-all LC_ALL=C.UTF-8 wine "$folder/milena.exe")
 else
   families=(unix linux)
-  command=(qemu-aarch64 -L "$systems/arm64-libraries" -cpu neoverse-n1 "$folder/milena")
+  target=(--targetos:linux --targetarch:arm64)
+  # Compiling hot methods a second time would cost more than it saves.
+  command=(env DOTNET_TC_CallCounting=0 DOTNET_TieredPGO=0 qemu-aarch64 -L "$systems/arm64-libraries" -cpu neoverse-n1 "$folder/milena")
 fi
 
 for family in "${families[@]}" "$system"; do
   [ ! -d "$build/runtimes/$family" ] || find "$build/runtimes/$family" -type f -exec cp --remove-destination -t "$folder" {} +
+done
+
+# As in a published program, what a start needs is compiled ahead of time. Under emulation, a node would compile it for minutes.
+for assembly in "$build"/{milena,Milena.*,Akka*,DotNetty.*,Google.Protobuf,System.CommandLine}.dll; do
+  name=$(basename "$assembly")
+  if [[ $name != Milena.Connectors.* ]]; then
+    "$systems/crossgen2/crossgen2" "$assembly" -o "$folder/$name" "${target[@]}" -O -r "$build/*.dll" -r "$systems/$system/*.dll"
+  fi
 done
 
 # .NET loads only the assemblies that this file lists.
