@@ -38,7 +38,7 @@ public sealed class OutcomeTests
     public void The_table_marks_what_is_above_the_bar_and_counts_what_went_wrong()
     {
         List<Violation> violations = [Lost(15), Lost(16), new(ViolationKind.Duplicated, 0, Seconds(31), "1:2 lies twice")];
-        using var table = new StringWriter();
+        using var table = new StringWriter { NewLine = "\n" };
         Report.Write(
             new(
                 Outcome.Of([First, Second], Histories(), Commits, violations), violations, Acknowledged: 50, Read: 60, Failed: 0, Restarts: 0,

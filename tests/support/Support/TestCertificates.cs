@@ -54,6 +54,13 @@ public sealed class TestCertificates : IDisposable
         return issued.CopyWithPrivateKey(key);
     }
 
+    /// <summary>As <see cref="Issue"/>, for a connection of the test's own. Windows cannot use a key for TLS that is only in memory.</summary>
+    public X509Certificate2 IssueForTls(string subject, DateTimeOffset? from = null, string? host = null)
+    {
+        using var certificate = Issue(subject, from, host);
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+    }
+
     /// <summary>As <see cref="Issue"/>, in a PEM file.</summary>
     public string IssueFile(string name, string subject, DateTimeOffset? from = null)
     {

@@ -184,7 +184,7 @@ public sealed class AuditTests : IDisposable
 
     private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
     {
-        using var certificate = subject is null ? null : _certificates.Issue(subject);
+        using var certificate = subject is null ? null : _certificates.IssueForTls(subject);
         using var handler = new SocketsHttpHandler();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];

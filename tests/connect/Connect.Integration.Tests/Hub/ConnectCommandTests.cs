@@ -32,9 +32,11 @@ public sealed class ConnectCommandTests : IDisposable
     public void The_folder_of_plugins_is_the_one_of_the_nodes_configuration()
     {
         var file = Path.Combine(_folder, "server.properties");
-        File.WriteAllText(file, $"node.id=1\nplugin.path={_folder}/mine\n");
+        // In a properties file, a backslash begins an escape.
+        var plugins = Path.Combine(_folder, "mine").Replace('\\', '/');
+        File.WriteAllText(file, $"node.id=1\nplugin.path={plugins}\n");
 
-        Assert.Contains($"{_folder}/mine", Run("list", "--config", file).Printed, StringComparison.Ordinal);
+        Assert.Contains(plugins, Run("list", "--config", file).Printed.Replace('\\', '/'), StringComparison.Ordinal);
         Assert.Contains(
             Path.Combine(_folder, "other", "plugins"), Run("list", "--data", Path.Combine(_folder, "other")).Printed, StringComparison.Ordinal);
     }

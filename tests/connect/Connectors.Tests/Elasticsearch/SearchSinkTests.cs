@@ -286,7 +286,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task Servers_with_TLS_and_a_login_are_used_when_others_are_away()
     {
         using var certificates = new TestCertificates();
-        using var certificate = certificates.Issue("CN=search");
+        using var certificate = certificates.IssueForTls("CN=search");
         await using var engine = await CreateEngine().StartAsync(certificate);
         await using var sink = await RunningSink.StartAsync(
             new ElasticsearchSinkConnector(), ("connection.url", $"https://127.0.0.1:{FreePorts.One()},{engine.Address}"),

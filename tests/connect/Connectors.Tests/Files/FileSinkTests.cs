@@ -33,10 +33,10 @@ public sealed class FileSinkTests : IDisposable
         await using var sink = await StartAsync();
         await sink.PutAsync(Records("first", "second"), default);
 
-        await File.WriteAllTextAsync(Path, "");
+        await SharedFile.WriteTextAsync(Path, FileMode.Truncate, "");
         await sink.PutAsync(Records("third"), default);
 
-        Assert.Equal("third\n", await File.ReadAllTextAsync(Path));
+        Assert.Equal("third\n", await SharedFile.ReadTextAsync(Path));
     }
 
     [Fact]
@@ -45,10 +45,10 @@ public sealed class FileSinkTests : IDisposable
         await using var sink = await StartAsync();
         await sink.PutAsync(Records("ours"), default);
 
-        await File.AppendAllTextAsync(Path, "theirs\n");
+        await SharedFile.WriteTextAsync(Path, FileMode.Append, "theirs\n");
         await sink.PutAsync(Records("ours again"), default);
 
-        Assert.Equal("ours\ntheirs\nours again\n", await File.ReadAllTextAsync(Path));
+        Assert.Equal("ours\ntheirs\nours again\n", await SharedFile.ReadTextAsync(Path));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class FileSinkTests : IDisposable
 
         await sink.PutAsync(Records("next"), default);
 
-        Assert.Equal("whole\nhal\nnext\n", await File.ReadAllTextAsync(Path));
+        Assert.Equal("whole\nhal\nnext\n", await SharedFile.ReadTextAsync(Path));
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);

@@ -27,7 +27,8 @@ public sealed class FileSourceTests : IDisposable
         })));
 
         var expected = Enumerable.Range(0, Batches * Lines).SelectMany(number => new[] { LineOf(0, number), LineOf(1, number) });
-        Assert.Equal(expected.Order(StringComparer.Ordinal), System.IO.File.ReadLines(File).Order(StringComparer.Ordinal));
+        var text = await SharedFile.ReadTextAsync(File);
+        Assert.Equal(expected.Order(StringComparer.Ordinal), text.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal));
 
         // So long that a batch is larger than any buffer.
         static string LineOf(int task, int number) => $"{task}-{number}-{new string('x', 1000)}";
@@ -41,7 +42,7 @@ public sealed class FileSourceTests : IDisposable
 
         await PutAsync(task, "half", "next");
 
-        Assert.Equal("whole\nha\nhalf\nnext\n", await System.IO.File.ReadAllTextAsync(File));
+        Assert.Equal("whole\nha\nhalf\nnext\n", await SharedFile.ReadTextAsync(File));
     }
 
     [Fact]

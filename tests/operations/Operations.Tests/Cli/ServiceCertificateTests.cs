@@ -70,7 +70,7 @@ public sealed class ServiceCertificateTests : IDisposable
     /// <summary>Takes one connection, and lists one subject where the client goes on with it.</summary>
     private async Task RespondAsync(TcpListener listener, string? host, int days)
     {
-        using var certificate = _certificates.Issue("CN=registry", DateTimeOffset.UtcNow.AddDays(days - 1), host);
+        using var certificate = _certificates.IssueForTls("CN=registry", DateTimeOffset.UtcNow.AddDays(days - 1), host);
         using var client = await listener.AcceptTcpClientAsync();
         await using var tls = new SslStream(client.GetStream());
         try
