@@ -91,6 +91,24 @@ public sealed class FullDiskTests
     }
 
     [SkippableFact]
+    public async Task A_topic_can_be_deleted_on_a_disk_that_another_program_has_filled()
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        using var disk = new SmallDisk(megabytes: 40);
+        using var node = new NodeProcess();
+        var data = Path.Combine(disk.Folder, "data");
+        node.Variables.Remove("MILENA_DISK_RESERVE_BYTES");
+        node.Start("--data", data);
+        await using var client = MilenaClient.Connect(node.Address);
+        await client.SendAsync(Topic, "key", "value");
+        disk.Fill(leaveKilobytes: 0);
+
+        await client.Admin.DeleteTopicAsync(Topic);
+
+        Wait.Until(() => !Directory.EnumerateDirectories(data, $"{Topic}-*").Any());
+    }
+
+    [SkippableFact]
     public void A_node_that_starts_on_a_full_disk_waits_for_space()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);

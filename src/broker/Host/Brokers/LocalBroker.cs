@@ -199,6 +199,7 @@ public sealed class LocalBroker : IClusterAccess
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
         var ports = _ports = new KafkaPortsService(
             configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time, node.Log);
+        Replicas.DiskSpace.Measured += new Ballast(node.Log).AdjustTo;
         var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _terminator);
         var membership = new MembershipService(_bootstrap, _metadata, Replicas.Contact, node.Time, _terminator);
         INodeService?[] services =

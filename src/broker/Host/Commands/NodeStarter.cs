@@ -28,7 +28,13 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
             }
             catch (Exception error) when (MayPass(error))
             {
-                StartPostponed(logs.CreateLogger(NodeLog.Category), RetryDelay.TotalSeconds, error.GetBaseException().Message);
+                var log = logs.CreateLogger(NodeLog.Category);
+                StartPostponed(log, configuration.DataDirectory, RetryDelay.TotalSeconds, error.GetBaseException().Message);
+                if (Shortages.Classify(error) == Shortage.Space)
+                {
+                    DataDirectories.AllPathsOf(configuration).ForEach(new Ballast(log).Release);
+                }
+
                 await Task.Delay(RetryDelay, stopping);
             }
         }
@@ -42,6 +48,7 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
         _ => _previousExit is not null,
     };
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A shortage keeps this node from starting. It tries again in {Seconds} s: {Reason}")]
-    private static partial void StartPostponed(ILogger log, double seconds, string reason);
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "A shortage keeps this node from starting in '{Directories}'. It tries again in {Seconds} s: {Reason}")]
+    private static partial void StartPostponed(ILogger log, string directories, double seconds, string reason);
 }

@@ -40,6 +40,9 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     /// <summary>One counter for all directories, because several may share a disk.</summary>
     private long _bytesUntilCheck = long.MaxValue;
 
+    /// <summary>Raised with a directory's path, free bytes and reserve, for one directory at a time.</summary>
+    public event Action<string, long, long>? Measured;
+
     public IReadOnlyList<DiskShortage> Shortages => _shortages.Values;
 
     /// <summary>Counts bytes that are about to be written to a log.</summary>
@@ -71,6 +74,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                 {
                     var (total, usable) = directory.Space();
                     var reserve = DiskReserve.Of(setting(), total);
+                    Measured?.Invoke(directory.FullPath, usable, reserve);
                     var free = Math.Max(0, usable - (directory.FullPath == writtenPath ? comingBytes : 0));
                     var shortage = Evaluate(directory.FullPath, reserve, free, before.GetValueOrDefault(directory.FullPath));
                     if (shortage is not null)

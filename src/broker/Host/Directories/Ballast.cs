@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Logging;
+using Milena.Storage;
+
+namespace Milena.Host;
+
+/// <summary>A file that holds a part of a log directory's reserve, so that no other program can take it.</summary>
+/// <remarks>Retention, deletions and a start all write a little before any space is freed.</remarks>
+internal sealed partial class Ballast(ILogger log)
+{
+    private const string FileName = "ballast";
+    private const long MaxBytes = 4 << 20;
+
+    /// <summary>Below this, the broker's own writes are about to fail.</summary>
+    private const long MinFreeBytes = 128 << 10;
+
+    /// <summary>Gives the space back when the disk is full, and takes it again when the disk has recovered.</summary>
+    public void AdjustTo(string directory, long freeBytes, long reserveBytes)
+    {
+        var bytes = Math.Min(MaxBytes, reserveBytes / 2);
+        var freeBesideBallast = freeBytes - bytes - MinFreeBytes;
+        if (freeBytes < MinFreeBytes)
+        {
+            Release(directory);
+        }
+        else if (bytes > 0 && freeBesideBallast > reserveBytes)
+        {
+            ChangeFile(directory, path => AllocateIfMissing(path, bytes));
+        }
+    }
+
+    public void Release(string directory) => ChangeFile(directory, File.Delete);
+
+    private static void AllocateIfMissing(string path, long bytes)
+    {
+        if (File.Exists(path))
+        {
+            return;
+        }
+
+        using var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes);
+        RandomAccess.SetLength(file, bytes);
+    }
+
+    private void ChangeFile(string directory, Action<string> change)
+    {
+        try
+        {
+            change(Path.Combine(directory, FileName));
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            // The next measurement tries again. A failed disk is reported by its logs.
+            NotChanged(log, directory, error.Message);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "The ballast of '{Directory}' cannot be changed: {Reason}")]
+    private static partial void NotChanged(ILogger log, string directory, string reason);
+}
