@@ -231,6 +231,19 @@ public sealed class ReplicaHost : IDisposable
         Repairs.Stop();
     }
 
+    /// <summary>The directories that are below their reserve, or can take no file. Blocks on the disk once a shortage has occurred.</summary>
+    public IEnumerable<string> FindFullDirectories()
+    {
+        var belowReserve = DiskSpace.Shortages.Select(shortage => shortage.Directory);
+        if (!ShortageWarnings.HasReported)
+        {
+            return belowReserve;
+        }
+
+        var online = LogDirectories.All.Except(LogDirectories.Offline);
+        return belowReserve.Union(online.Where(directory => directory.IsTooFullForFile()).Select(directory => directory.FullPath));
+    }
+
     /// <inheritdoc cref="ReplicaLogs.Close"/>
     public void Close(long brokerEpoch)
     {

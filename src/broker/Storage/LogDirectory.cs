@@ -123,6 +123,20 @@ public sealed partial class LogDirectory : IDisposable
         if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteMarker(brokerEpoch);
     });
 
+    /// <summary>Tries to write a file. A quota or a lack of inodes fills a disk that shows free bytes.</summary>
+    public bool IsTooFullForFile()
+    {
+        try
+        {
+            _environment.Disk.WriteProbe(FullPath, bytes: 1);
+            return false;
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            return Shortages.Classify(error) == Shortage.Space;
+        }
+    }
+
     /// <summary>Opens all partition folders in parallel, then deletes the clean-shutdown marker, because this process may now append.</summary>
     /// <param name="settings">Also called for topics that no longer exist. The caller must set aside logs that the metadata does not know.</param>
     /// <param name="threads">The broker's <c>num.recovery.threads.per.data.dir</c>.</param>

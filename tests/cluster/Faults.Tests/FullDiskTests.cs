@@ -109,6 +109,29 @@ public sealed class FullDiskTests
     }
 
     [SkippableFact]
+    public async Task The_doctor_names_a_disk_that_has_bytes_but_no_inodes()
+    {
+        Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
+        using var disk = new SmallDisk(megabytes: 40);
+        ExternalProgram.Run("mount", "-o", "remount,nr_inodes=200", disk.Folder).EnsureSuccess();
+        using var node = new NodeProcess();
+        node.Start("--data", Path.Combine(disk.Folder, "data"), "--set", $"metadata.log.dir={node.Data}");
+        await using var client = MilenaClient.Connect(node.Address);
+
+        await client.Admin.CreateTopicAsync(Topic);
+        await client.SendAsync(Topic, "key", "value");
+
+        await Wait.UntilAsync(async () =>
+        {
+            // Again each time, because a checkpoint holds an inode for a moment. The new record makes the next one due.
+            await ExternalProgram.RunAsync("sh", "-c", "cd \"$0\" && touch $(seq 200)", disk.Folder);
+            await client.SendAsync(Topic, "key", "value");
+            var doctor = await NodeProcess.RunAsync("doctor", "--server", node.Address);
+            return doctor.Output.Contains("df -i", StringComparison.Ordinal);
+        });
+    }
+
+    [SkippableFact]
     public void A_node_that_starts_on_a_full_disk_waits_for_space()
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);

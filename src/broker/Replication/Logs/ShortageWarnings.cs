@@ -11,6 +11,17 @@ public sealed class ShortageWarnings(TimeProvider time, ILogger logger)
     private long? _lastLogged;
     private int _failures;
 
+    public bool HasReported
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _lastLogged is not null;
+            }
+        }
+    }
+
     public void Report(Exception error)
     {
         int failures;

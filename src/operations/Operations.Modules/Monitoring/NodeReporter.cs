@@ -31,7 +31,7 @@ internal sealed class NodeReporter(
         _ => NodeReport.Write(new NodeReport
         {
             Certificates = [.. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End))],
-            FullDirectories = [.. replicas.DiskSpace.Shortages.Select(shortage => shortage.Directory)],
+            FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
                 damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
             StalledSchedules = [.. (scheduler?.ReadUnpausedStatus() ?? []).Where(status => status.Stall > TimeSpan.Zero).Select(FactsOf)],

@@ -32,12 +32,16 @@ internal sealed class RefusedRecords : ICheck
             Danger.Serious,
             $"Broker {broker.Id} refuses records for the partitions in {directory.Path}: its disk has {directory.FreeBytes >> 20} MiB free, "
                 + $"and {DiskReserve.Setting} keeps {directory.ReservedBytes >> 20} MiB.",
-            FullDisks.Remedy)
+            ChooseRemedy(directory))
         {
             About = $"{broker.Id} {directory.Path}",
             Subject = Subject.Broker(broker.Id),
             Symptoms = [new(SymptomKind.DiskFull, broker.Id, directory.Path), .. Refusing(facts, broker, directory)],
         };
+
+    private static string ChooseRemedy(DirectoryFacts directory) => directory.FreeBytes / 2 > directory.ReservedBytes
+        ? $"Check the disk's inodes with 'df -i', and the disk quota of the node's user. {FullDisks.Remedy}"
+        : FullDisks.Remedy;
 
     /// <summary>Only leaders refuse, and the reserve is kept for the brokers' own topics.</summary>
     private static IEnumerable<Symptom> Refusing(Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
