@@ -24,7 +24,7 @@ internal static class DescriptorReserve
 
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Null in a process that does not belong to a running node. No reserve is kept there.</summary>
+    /// <summary>Null in a process that does not belong to a node. No reserve is kept there.</summary>
     public static IDescriptorOwner? Owner { get; set; }
 
     /// <summary>Closes idle files until so many descriptors are free.</summary>

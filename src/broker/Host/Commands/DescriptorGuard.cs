@@ -6,7 +6,7 @@ using Milena.Storage;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Turns on the <see cref="DescriptorReserve"/> while a node runs, and keeps the loading of code from using it up.</summary>
+/// <summary>Turns on the <see cref="DescriptorReserve"/> in the process of a node, and keeps the loading of code from using it up.</summary>
 internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
 {
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -16,12 +16,14 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
         ["Akka.Persistence", "K4os.Compression.LZ4", "K4os.Hash.xxHash", "Snappier", "ZstdSharp", "System.Runtime.CompilerServices.Unsafe"];
 
     private readonly ILogger _log;
+    private readonly CancellationToken _stopping;
     private readonly Lock _gate = new();
     private long? _warnedAt;
 
-    public DescriptorGuard(ILogger log)
+    public DescriptorGuard(ILogger log, CancellationToken stopping)
     {
         _log = log;
+        _stopping = stopping;
         LoadRestOfBroker();
         DescriptorReserve.Owner = this;
         AppDomain.CurrentDomain.AssemblyLoad += WaitForReserve;
@@ -64,15 +66,15 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
     }
 
     /// <summary>.NET has no event before a load. So a thread that has loaded one assembly waits here until its next is safe.</summary>
-    private static void WaitForReserve(object? sender, AssemblyLoadEventArgs loaded)
+    private void WaitForReserve(object? sender, AssemblyLoadEventArgs loaded)
     {
-        while (!DescriptorReserve.TryRestore(DescriptorReserve.Minimum))
+        while (!DescriptorReserve.TryRestore(DescriptorReserve.Minimum) && !_stopping.IsCancellationRequested)
         {
             Thread.Sleep(DescriptorReserve.RetryInterval);
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Nearly all {Limit} file descriptors are in use. New connections, and services that are"
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Nearly all {Limit} file descriptors are in use. New connections, and code that is"
         + " not loaded yet, wait until others close. Raise the limit with ulimit -n")]
     private static partial void DescriptorsShort(ILogger log, int limit);
 }

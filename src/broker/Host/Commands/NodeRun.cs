@@ -45,6 +45,7 @@ public static class NodeRun
 
             using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
             using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+            using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category), stop.Token);
             await using var health = configuration.MetricsListen is { } metrics
                 ? await HealthEndpoints.StartAsync(metrics, configuration.Http.AllowedHosts, logs)
                 : null;
@@ -54,7 +55,6 @@ public static class NodeRun
                 health?.Node = null;
                 health?.Metrics = null;
                 await using var node = await starter.StartNodeAsync(stop.Token);
-                using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category));
                 health?.Node = node.Health;
                 health?.Metrics = node.Metrics;
                 using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);

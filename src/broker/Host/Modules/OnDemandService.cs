@@ -172,7 +172,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             return "File descriptors are short.";
         }
 
-        return OwnThreads.CanStart(ThreadsOfLoad) ? null : "Threads are short.";
+        return OwnThreads.CanStart(ThreadsOfLoad) ? null : "Threads are short: see ulimit -u, or the pids limit of the container.";
     }
 
     /// <returns>The shortage that has failed the load; null if the server runs.</returns>
