@@ -58,6 +58,9 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
     private sealed class Lines(string category, LogLevels.Logger least, TimeProvider time, LogFormat format, ILogger? also) : ILogger
     {
+        /// <summary>Only the first line waits so long for a reader that has stopped.</summary>
+        private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
+
         private static readonly Lock Writing = new();
         private static long _lostLines;
 
@@ -99,11 +102,11 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
                 {
                     // The last write may have ended within a line.
                     var report = FormatLine(LogLevel.Warning, $"{lost} lines of this log could not be written", state: null, cause: null);
-                    Console.Error.WriteLine(Environment.NewLine + report);
+                    StandardErrorWriter.WriteLine(Environment.NewLine + report, TimeSpan.Zero);
                     Interlocked.Add(ref _lostLines, -lost);
                 }
 
-                Console.Error.WriteLine(line);
+                StandardErrorWriter.WriteLine(line, ReaderTimeout);
             }
         }
 

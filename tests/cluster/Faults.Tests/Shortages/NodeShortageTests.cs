@@ -68,6 +68,23 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
         Assert.DoesNotContain(nameof(OutOfMemoryException), node.Output);
     }
 
+    [SkippableFact]
+    public async Task A_node_serves_while_the_pipe_of_its_log_is_not_read()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "It needs a named pipe of Linux.");
+        const string IntoFullPipe = """
+            pipe=$(mktemp -u) && mkfifo "$pipe" && exec 2<>"$pipe"
+            dd if=/dev/zero of="$pipe" bs=4096 count=1024 oflag=nonblock 2>/dev/null
+            rm "$pipe" && exec "$0" "$@"
+            """;
+        using var node = new NodeProcess { Launcher = ["sh", "-c", IntoFullPipe] };
+        node.Start("--set", "milena.log-level=debug");
+
+        await using var client = MilenaClient.Connect(node.Address);
+        Assert.Equal(0, (await client.SendAsync("orders", "key", "value")).Offset);
+        Assert.Equal(0, node.Stop());
+    }
+
     private async Task RunDuringShortageAsync(ConstrainedNode node, Func<Task> operation, TimeSpan duration)
     {
         output.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {operation.Method.Name}");

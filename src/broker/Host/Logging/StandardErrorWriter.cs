@@ -1,0 +1,47 @@
+using System.Runtime.InteropServices;
+
+namespace Milena.Host;
+
+/// <summary>Writes to standard error, and gives up on a pipe whose reader has stopped. Windows cannot tell that, so a write waits there.</summary>
+internal static partial class StandardErrorWriter
+{
+    private const int Descriptor = 2;
+
+    /// <summary>POLLOUT.</summary>
+    private const short Writable = 4;
+
+    /// <summary>A writable pipe of Linux takes 4,096 bytes without blocking, and a character has at most three.</summary>
+    private const int MaxPieceLength = 1300;
+
+    /// <exception cref="IOException">The write has failed, or the reader has taken nothing within the timeout.</exception>
+    public static void WriteLine(string line, TimeSpan timeout)
+    {
+        foreach (var piece in (line + Environment.NewLine).Chunk(MaxPieceLength))
+        {
+            if (StaysFull(timeout))
+            {
+                throw new IOException("Standard error is not read.");
+            }
+
+            Console.Error.Write(piece);
+        }
+    }
+
+    private static bool StaysFull(TimeSpan timeout)
+    {
+        var request = new PollRequest { Descriptor = Descriptor, Events = Writable };
+        return !OperatingSystem.IsWindows() && Poll(ref request, 1, (int)timeout.TotalMilliseconds) == 0;
+    }
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    /// <summary><c>struct pollfd</c>.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct PollRequest
+    {
+        public int Descriptor;
+        public short Events;
+        public short ReturnedEvents;
+    }
+}
