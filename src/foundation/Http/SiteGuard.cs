@@ -43,7 +43,9 @@ internal sealed class SiteGuard
 
         if (HasForeignOrigin(request))
         {
-            throw new RejectedException(StatusCodes.Status403Forbidden, "Pages of other web sites are not served.");
+            throw new RejectedException(
+                StatusCodes.Status403Forbidden,
+                "Pages of other web sites are not served: the Origin header differs from the Host header, which a proxy must forward unchanged.");
         }
 
         return next(context);
@@ -82,6 +84,12 @@ internal sealed class SiteGuard
             return false;
         }
 
-        return !Uri.TryCreate(origin, UriKind.Absolute, out var site) || site.Authority != request.Host.Value;
+        if (!Uri.TryCreate(origin, UriKind.Absolute, out var site))
+        {
+            return true;
+        }
+
+        // A proxy may add the default port, which an origin omits.
+        return request.Host.Value != site.Authority && request.Host.Value != $"{site.Host}:{site.Port}";
     }
 }
