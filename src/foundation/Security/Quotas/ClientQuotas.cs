@@ -42,14 +42,14 @@ public sealed class ClientQuotas(
     /// <param name="key">One of <see cref="QuotaKeys"/>.</param>
     /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
+        Find(key, principal, clientId ?? "") is var (holder, rate) && holder.Key is not null
             ? BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
     /// <returns>Zero where it was taken, else when to try again.</returns>
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
+        Find(key, principal, clientId ?? "") is var (holder, rate) && holder.Key is not null
             ? BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
 
@@ -57,7 +57,7 @@ public sealed class ClientQuotas(
     /// <returns>Zero if the consumer has used up its quota; null if it has none.</returns>
     public int? FindFetchAllowance(Principal principal, string? clientId)
     {
-        var (holder, rate) = Find(QuotaKeys.ConsumerByteRate, principal.Name, clientId ?? "");
+        var (holder, rate) = Find(QuotaKeys.ConsumerByteRate, principal, clientId ?? "");
         if (holder.Key is null)
         {
             return null;
@@ -92,7 +92,7 @@ public sealed class ClientQuotas(
     private long Now => time.GetElapsedTime(_startedAt).Ticks;
 
     /// <returns>A holder without a key if no quota applies to the client.</returns>
-    private (Holder Holder, double Rate) Find(string key, string user, string clientId)
+    private (Holder Holder, double Rate) Find(string key, Principal principal, string clientId)
     {
         var all = quotas();
         if (all.IsEmpty)
@@ -100,6 +100,7 @@ public sealed class ClientQuotas(
             return default;
         }
 
+        var user = principal.Name;
         QuotaPart? anyone = new QuotaPart(null);
         // From the most specific entity to the least, each with the key of the bucket that its clients share.
         return Rate(new(user), new(clientId), out var rate) || Rate(new(user), anyone, out rate) ? (new(key, user, clientId, null), rate)
@@ -112,6 +113,13 @@ public sealed class ClientQuotas(
         bool Rate(QuotaPart? ofUser, QuotaPart? ofClientId, out double rate)
         {
             rate = 0;
+            // All clients depend on the node's services, so only a quota that names one may slow it down.
+            var isDefault = (ofUser ?? anyone) == anyone && (ofClientId ?? anyone) == anyone;
+            if (isDefault && principal.Type == Principal.ServiceType)
+            {
+                return false;
+            }
+
             return all.TryGetValue(new QuotaEntity(ofUser, ofClientId, null), out var own) && own.TryGetValue(key, out rate);
         }
     }

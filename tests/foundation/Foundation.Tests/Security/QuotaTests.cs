@@ -108,6 +108,19 @@ public class QuotaTests
         Assert.True(Take(quotas, Alice, "another", 1) > TimeSpan.Zero);
     }
 
+    [Fact]
+    public void Only_a_quota_that_names_a_service_of_the_node_holds_for_it()
+    {
+        var sql = Principal.Service("sql");
+        Set(new(null), null, 100);
+        Set(null, new(null), 100);
+        Set(new(null), new(null), 100);
+        Assert.Equal(TimeSpan.Zero, Take(Quotas(), sql, "sql", 1200));
+
+        Set(null, new("sql"), 100);
+        Assert.Equal(TimeSpan.FromSeconds(2), Take(Quotas(), sql, "sql", 1200));
+    }
+
     private static TimeSpan Take(ClientQuotas quotas, Principal user, string clientId, double amount) =>
         quotas.Take(QuotaKeys.ProducerByteRate, user, clientId, amount);
 
