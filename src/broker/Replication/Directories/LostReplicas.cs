@@ -93,7 +93,10 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             return true;
         }
 
-        return LiesHere(registration) || !directories.Failures.Any();
+        // A disk that is not mounted shows as a directory without logs. If all directories have logs, an operator has moved the folder.
+        var mayBeUnmounted = assigned != DirectoryIds.Lost && directories.All.Any(directory => directory.Logs.Count == 0);
+        var mayLackTarget = mayBeUnmounted || directories.Failures.Any();
+        return !mayLackTarget || !IsLost(registration);
     }
 
     private static string Named(List<TopicPartition> partitions) =>

@@ -88,8 +88,10 @@ public sealed class DirectoryFailureTests
         await cluster.UntilProducedAsync(1, Topic);
     }
 
-    [Fact]
-    public async Task The_source_that_a_move_left_behind_does_not_start_while_the_target_is_offline()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_source_that_a_move_left_behind_does_not_start_while_the_target_is_away(bool showsAsEmpty)
     {
         await using var cluster = new InProcessCluster(1);
         await Start(cluster, 1, 2);
@@ -109,12 +111,16 @@ public sealed class DirectoryFailureTests
         }
 
         Directory.Move(target.FullPath, target.FullPath + "-away");
-        File.WriteAllText(target.FullPath, "A file cannot be opened as a log directory.");
+        if (!showsAsEmpty)
+        {
+            File.WriteAllText(target.FullPath, "A file cannot be opened as a log directory.");
+        }
+
         await Start(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
         await cluster.StopAsync(1);
-        File.Delete(target.FullPath);
+        Directory.Move(target.FullPath, target.FullPath + "-stand-in");
         Directory.Move(target.FullPath + "-away", target.FullPath);
         await Start(cluster, 1, 2);
         await cluster.UntilProducedAsync(1, Topic);
