@@ -215,7 +215,6 @@ public sealed class LocalBroker : IClusterAccess
             new ReplicationService(System, Replicas),
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
-            new FullDirectoriesService(directories.Logs, _terminator, node.Log),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
                 System, kafka, Replicas, Metadata, coordinators, _leaders, node.Logs.CreateLogger("Milena.Coordinators")),
@@ -227,6 +226,7 @@ public sealed class LocalBroker : IClusterAccess
             // The audit comes before the services that accept clients: services stop in reverse, so it can still write their last events.
             _audit is null ? null : CreateAudit(_audit, node, ports),
             new GatewayService(System, ports),
+            new FullDirectoriesService(directories.Logs, _lifecycle, _terminator, node.Log),
         ];
         return [.. services.OfType<INodeService>()];
     }

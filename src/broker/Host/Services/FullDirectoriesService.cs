@@ -7,7 +7,8 @@ namespace Milena.Host.Services;
 
 /// <summary>Restarts the node within its process when a log directory that was too full to open has space again.</summary>
 /// <remarks>A broker names its directories when it registers, so it cannot add one while it runs.</remarks>
-internal sealed partial class FullDirectoriesService(LogDirectories directories, NodeTerminator terminator, ILogger log) : INodeService
+internal sealed partial class FullDirectoriesService(
+    LogDirectories directories, BrokerLifecycle lifecycle, NodeTerminator terminator, ILogger log) : INodeService
 {
     /// <summary>The space must have grown, because a quota or a lack of inodes fills a disk that shows free bytes.</summary>
     private const long MinFreedBytes = 16 << 20;
@@ -16,6 +17,9 @@ internal sealed partial class FullDirectoriesService(LogDirectories directories,
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _watches = [];
+
+    /// <summary>Measured before the logs load, because an operator may free space while the node still starts.</summary>
+    private readonly Dictionary<string, long?> _firstFreeBytes = directories.Paths.ToDictionary(path => path, TryMeasureFreeBytes);
 
     public string Name => "full-directories";
 
@@ -41,13 +45,30 @@ internal sealed partial class FullDirectoriesService(LogDirectories directories,
 
     private async Task RestartWhenFreedAsync(string path)
     {
-        var neededBytes = MeasureFreeBytes(path) + MinFreedBytes;
-        while (MeasureFreeBytes(path) < neededBytes)
+        var freeBytes = MeasureFreeBytes(path);
+        var lowestBytes = _firstFreeBytes.GetValueOrDefault(path) ?? freeBytes;
+        while (freeBytes < lowestBytes + MinFreedBytes)
         {
+            lowestBytes = Math.Min(lowestBytes, freeBytes);
             await Task.Delay(CheckInterval, _stopping.Token);
+            freeBytes = MeasureFreeBytes(path);
         }
 
+        await lifecycle.LeaveToOthersAsync(lifecycle.HandOverTimeout);
         terminator.StartAgain($"The log directory '{path}' has space again.");
+    }
+
+    /// <returns>Null for a failed disk, which its directory reports.</returns>
+    private static long? TryMeasureFreeBytes(string path)
+    {
+        try
+        {
+            return MeasureFreeBytes(path);
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            return null;
+        }
     }
 
     /// <summary>The disk may have been too full to create the directory.</summary>
