@@ -90,8 +90,10 @@ public sealed class FullDiskTests
         Assert.Equal(2, EndOffset(client, 0));
     }
 
-    [SkippableFact]
-    public async Task A_topic_can_be_deleted_on_a_disk_that_another_program_has_filled()
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_topic_can_be_deleted_on_a_disk_that_another_program_has_filled(bool whileNodeIsDown)
     {
         Skip.If(SmallDisk.WhyNot is not null, SmallDisk.WhyNot);
         using var disk = new SmallDisk(megabytes: 40);
@@ -101,7 +103,16 @@ public sealed class FullDiskTests
         node.Start("--data", data);
         await using var client = MilenaClient.Connect(node.Address);
         await client.SendAsync(Topic, "key", "value");
-        disk.Fill(leaveKilobytes: 0);
+        if (whileNodeIsDown)
+        {
+            node.Kill();
+            disk.Fill(leaveKilobytes: 0);
+            node.Start("--data", data);
+        }
+        else
+        {
+            disk.Fill(leaveKilobytes: 0);
+        }
 
         await client.Admin.DeleteTopicAsync(Topic);
 

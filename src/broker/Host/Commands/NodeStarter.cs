@@ -30,11 +30,6 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
             {
                 var log = logs.CreateLogger(NodeLog.Category);
                 StartPostponed(log, configuration.DataDirectory, RetryDelay.TotalSeconds, error.GetBaseException().Message);
-                if (Shortages.Classify(error) == Shortage.Space)
-                {
-                    DataDirectories.AllPathsOf(configuration).ForEach(new Ballast(log).Release);
-                }
-
                 await Task.Delay(RetryDelay, stopping);
             }
         }

@@ -28,7 +28,13 @@ internal sealed partial class Ballast(ILogger log)
         }
     }
 
-    public void Release(string directory) => ChangeFile(directory, File.Delete);
+    public void Release(string directory)
+    {
+        if (Directory.Exists(directory))
+        {
+            ChangeFile(directory, File.Delete);
+        }
+    }
 
     private static void AllocateIfMissing(string path, long bytes)
     {

@@ -83,6 +83,8 @@ public sealed class DataDirectories : IDisposable
     /// <exception cref="StartupException">One of them is another node's or in use, or none can be written: a line that says what to do.</exception>
     public static DataDirectories Open(NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
     {
+        // Recovery may need the space. The first measurement of the disks takes it again.
+        AllPathsOf(configuration).ForEach(new Ballast(loggers.CreateLogger(NodeLog.Category)).Release);
         var logs = new LogDirectories();
         var environment = new LogEnvironment(PhysicalDisk.Instance, time, new Random(), logs)
         {
