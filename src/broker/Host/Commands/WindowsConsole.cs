@@ -1,9 +1,9 @@
 using System.Text;
 
-namespace Milena.Node;
+namespace Milena.Host.Commands;
 
 /// <summary>On Windows, .NET prints in the console's code page, which turns most of the world's letters into question marks.</summary>
-internal static class WindowsConsole
+public static class WindowsConsole
 {
     /// <summary>Shows all letters on the screen, and gives files and pipes the same bytes as on other systems.</summary>
     public static void PrintUnicode()
