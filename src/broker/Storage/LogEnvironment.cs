@@ -41,7 +41,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
 
-    internal long MonotonicMs => MonotonicNow.Ticks / TimeSpan.TicksPerMillisecond;
+    /// <summary>Rounded, because .NET converts timestamps through a double, which can fall just short of a whole millisecond.</summary>
+    internal long MonotonicMs => (long)Math.Round(MonotonicNow.TotalMilliseconds);
 
     /// <summary>Reports an error to the sink, unless it is a shortage or was reported before.</summary>
     /// <param name="what">What has failed, as the beginning of a sentence.</param>
