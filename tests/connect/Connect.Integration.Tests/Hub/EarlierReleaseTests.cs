@@ -61,7 +61,7 @@ public sealed class EarlierReleaseTests : IDisposable
     [Fact]
     public void A_configuration_may_name_the_version_of_the_newest_release()
     {
-        var newestRow = File.ReadLines(Checkout.PathOf("docs/reference/releases.md")).Last(line => line.StartsWith('|'));
+        var newestRow = File.ReadLines(Checkout.PathOf("docs/reference/releases.md")).Last(line => line is ['|', ' ', >= '0' and <= '9', ..]);
         var version = newestRow.Split('|')[1].Trim();
         Assert.NotNull(new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version));
     }
