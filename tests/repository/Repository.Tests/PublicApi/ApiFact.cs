@@ -41,7 +41,7 @@ internal sealed record ApiFact(string Type, string Text)
         }
     }
 
-    /// <summary>A program breaks when a fact is gone, or when it must implement or set a new member.</summary>
+    /// <summary>A program breaks when a fact is gone, or when it must implement or set something new.</summary>
     public static IEnumerable<string> FindBreakingChanges(IReadOnlySet<ApiFact> released, IReadOnlyList<ApiFact> current)
     {
         foreach (var fact in released.Except(current))
@@ -50,16 +50,18 @@ internal sealed record ApiFact(string Type, string Text)
         }
 
         var releasedTypes = released.Select(fact => fact.Type).ToHashSet();
+        var releasedInterfaces = released.Where(fact => fact.HasKeyword("interface")).Select(fact => fact.Type).ToHashSet();
         foreach (var fact in current.Except(released))
         {
-            var mustBeImplemented = fact.HasModifier("abstract") && released.Contains(new ApiFact(fact.Type, Inheritable));
-            var mustBeSet = fact.HasModifier("required") && releasedTypes.Contains(fact.Type);
-            if (mustBeImplemented || mustBeSet)
+            var mustBeImplemented = fact.HasKeyword("abstract") && released.Contains(new ApiFact(fact.Type, Inheritable));
+            var mustBeSet = fact.HasKeyword("required") && releasedTypes.Contains(fact.Type);
+            var extendsInterface = fact.Text.StartsWith(':') && releasedInterfaces.Contains(fact.Type);
+            if (mustBeImplemented || mustBeSet || extendsInterface)
             {
                 yield return $"{fact.Type} now demands: {fact.Text}";
             }
         }
     }
 
-    private bool HasModifier(string modifier) => Text.Split(' ').Contains(modifier);
+    private bool HasKeyword(string keyword) => Text.Split(' ').Contains(keyword);
 }

@@ -32,8 +32,9 @@ internal static class ApiReader
         foreach (var type in FindVisibleTypes(assembly.GlobalNamespace))
         {
             var name = type.ToDisplayString(NameFormat);
-            var members = type.GetMembers().Where(IsListedMember).Select(DescribeMember).Order(StringComparer.Ordinal);
-            facts.AddRange(DescribeType(type).Concat(members).Select(text => new ApiFact(name, text)));
+            var members = type.GetMembers().Concat(FindAbstractMethods(type)).Where(IsListedMember).ToList();
+            var declarations = members.Select(DescribeMember).Distinct().Order(StringComparer.Ordinal);
+            facts.AddRange(DescribeType(type).Concat(declarations).Select(text => new ApiFact(name, text)));
         }
 
         return facts;
@@ -53,6 +54,28 @@ internal static class ApiReader
         }
 
         return types;
+    }
+
+    /// <summary>What a derived type must implement, including what the base classes leave open.</summary>
+    private static List<IMethodSymbol> FindAbstractMethods(INamedTypeSymbol? type)
+    {
+        if (type is null || !type.IsAbstract)
+        {
+            return [];
+        }
+
+        var declared = type.GetMembers().OfType<IMethodSymbol>().ToList();
+        var methods = FindAbstractMethods(type.BaseType);
+        methods.RemoveAll(inherited => declared.Exists(method => SymbolEqualityComparer.Default.Equals(method.OverriddenMethod, inherited)));
+        methods.AddRange(declared.Where(method => method.IsAbstract));
+        return methods;
+    }
+
+    /// <summary>A user cannot implement an abstract member that is hidden from other assemblies.</summary>
+    private static bool CanBeInherited(INamedTypeSymbol type)
+    {
+        var isOpen = type.TypeKind == TypeKind.Interface || (!type.IsSealed && type.InstanceConstructors.Any(IsVisible));
+        return isOpen && FindAbstractMethods(type).TrueForAll(IsVisible);
     }
 
     private static bool IsVisible(ISymbol symbol) => symbol.DeclaredAccessibility
@@ -85,7 +108,7 @@ internal static class ApiReader
             yield break;
         }
 
-        if (type.TypeKind == TypeKind.Interface || (!type.IsSealed && type.InstanceConstructors.Any(IsVisible)))
+        if (CanBeInherited(type))
         {
             yield return ApiFact.Inheritable;
         }

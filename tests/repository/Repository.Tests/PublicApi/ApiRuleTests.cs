@@ -65,6 +65,11 @@ public sealed class ApiRuleTests
     [InlineData("length)", "length) where TValue : new()")]
     [InlineData("// More", "protected abstract void Reset();")]
     [InlineData("// More", "public required int Id { get; init; }")]
+    [InlineData("// More", "internal abstract void Reset();")]
+    [InlineData("// More", "private protected abstract int Id { get; }")]
+    [InlineData("IStore {", "IStore { internal void Reset();")]
+    [InlineData("IStore {", "IStore : System.IDisposable {")]
+    [InlineData("class Sink", "class Job { public abstract void Run(); } public abstract class Sink : Job")]
     public void A_breaking_change_is_found(string before, string after) => Assert.NotEmpty(FindBreakingChanges(before, after));
 
     [Theory]
@@ -76,6 +81,8 @@ public sealed class ApiRuleTests
     [InlineData("Box<T>", "Box<T> : Root, IMarker")]
     [InlineData("interface IMarker { }", "interface IMarker { int Id => 0; }")]
     [InlineData("Closed() { }", "Closed() { } public abstract void Run();")]
+    [InlineData("Closed() { }", "Closed() { } internal abstract void Run(); public void Stop() { }")]
+    [InlineData("// More", "public interface INew : IStore { }")]
     public void An_addition_passes_and_is_listed(string before, string after)
     {
         Assert.Empty(FindBreakingChanges(before, after));
