@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Repository.Tests.PublicApi;
 
-/// <summary>One thing that a user's program may rely on: a type's declaration, one of its base types, or a member.</summary>
+/// <summary>One thing that a user's program may rely on: a type's declaration, one of its base types, a member, or a default value.</summary>
 internal sealed record ApiFact(string Type, string Text)
 {
     public const string Inheritable = "can be inherited";
@@ -63,5 +63,6 @@ internal sealed record ApiFact(string Type, string Text)
         }
     }
 
-    private bool HasKeyword(string keyword) => Text.Split(' ').Contains(keyword);
+    // A string value may contain any word.
+    private bool HasKeyword(string keyword) => Text.Split(" = ")[0].Split(' ').Contains(keyword);
 }

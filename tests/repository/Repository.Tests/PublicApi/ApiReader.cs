@@ -1,8 +1,9 @@
 using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 
 namespace Milena.Repository.Tests.PublicApi;
 
-/// <summary>Lists what other assemblies see of an assembly, without attributes, nullability and default values.</summary>
+/// <summary>Lists what other assemblies see of an assembly, without attributes and nullability.</summary>
 internal static class ApiReader
 {
     private static readonly SymbolDisplayFormat NameFormat = new(
@@ -17,6 +18,12 @@ internal static class ApiReader
         .AddMemberOptions(SymbolDisplayMemberOptions.IncludeParameters)
         .AddParameterOptions(SymbolDisplayParameterOptions.IncludeType | SymbolDisplayParameterOptions.IncludeName)
         .AddParameterOptions(SymbolDisplayParameterOptions.IncludeModifiers | SymbolDisplayParameterOptions.IncludeExtensionThis);
+
+    private static readonly SymbolDisplayFormat OverloadFormat = new(
+        genericsOptions: SymbolDisplayGenericsOptions.IncludeTypeParameters,
+        memberOptions: SymbolDisplayMemberOptions.IncludeParameters,
+        parameterOptions: SymbolDisplayParameterOptions.IncludeType | SymbolDisplayParameterOptions.IncludeModifiers,
+        miscellaneousOptions: SymbolDisplayMiscellaneousOptions.UseSpecialTypes);
 
     /// <summary>The base class library. Types of other libraries are known only by their names, which is enough.</summary>
     public static IReadOnlyList<MetadataReference> CoreLibraries { get; } =
@@ -34,7 +41,8 @@ internal static class ApiReader
             var name = type.ToDisplayString(NameFormat);
             var members = type.GetMembers().Concat(FindAbstractMethods(type)).Where(IsListedMember).ToList();
             var declarations = members.Select(DescribeMember).Distinct().Order(StringComparer.Ordinal);
-            facts.AddRange(DescribeType(type).Concat(declarations).Select(text => new ApiFact(name, text)));
+            var defaults = members.OfType<IMethodSymbol>().SelectMany(DescribeDefaults).Distinct().Order(StringComparer.Ordinal);
+            facts.AddRange(DescribeType(type).Concat(declarations).Concat(defaults).Select(text => new ApiFact(name, text)));
         }
 
         return facts;
@@ -138,8 +146,22 @@ internal static class ApiReader
             return $"{DescribeModifiers(accessor)}{property.ToDisplayString(DeclarationFormat)} {{ {keyword}; }}";
         }
 
-        return DescribeModifiers(member) + member.ToDisplayString(DeclarationFormat);
+        var declaration = DescribeModifiers(member) + member.ToDisplayString(DeclarationFormat);
+        return member is IFieldSymbol { IsConst: true } field ? $"{declaration} = {FormatValue(field.ConstantValue)}" : declaration;
     }
+
+    /// <summary>Each default is a fact of its own, so that making a parameter optional is an addition.</summary>
+    private static IEnumerable<string> DescribeDefaults(IMethodSymbol method)
+    {
+        foreach (var parameter in method.Parameters.Where(parameter => parameter.IsOptional))
+        {
+            var value = parameter.HasExplicitDefaultValue ? parameter.ExplicitDefaultValue : null;
+            yield return $"optional in {method.ToDisplayString(OverloadFormat)}: {parameter.Name} = {FormatValue(value)}";
+        }
+    }
+
+    private static string? FormatValue(object? value) =>
+        value is null ? "default" : SymbolDisplay.FormatPrimitive(value, quoteStrings: true, useHexadecimalNumbers: false);
 
     /// <remarks>Roslyn's own display omits the modifiers of types, and of the members of interfaces.</remarks>
     private static string DescribeModifiers(ISymbol symbol)

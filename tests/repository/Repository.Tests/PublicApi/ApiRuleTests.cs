@@ -27,6 +27,9 @@ public sealed class ApiRuleTests
             public virtual void Open() { }
             public void Write<TValue>(TValue item, ref int length) { }
             protected void Close() { }
+            public const string Usage = "one\ntwo";
+            public void Send(int times = 3, Pair pair = default) { }
+            public void Send(string text, Pair pair = default) { }
             // More
         }
         """;
@@ -70,6 +73,10 @@ public sealed class ApiRuleTests
     [InlineData("IStore {", "IStore { internal void Reset();")]
     [InlineData("IStore {", "IStore : System.IDisposable {")]
     [InlineData("class Sink", "class Job { public abstract void Run(); } public abstract class Sink : Job")]
+    [InlineData("text, Pair pair = default", "text, Pair pair")]
+    [InlineData("times = 3", "times")]
+    [InlineData("times = 3", "times = 4")]
+    [InlineData("two", "three")]
     public void A_breaking_change_is_found(string before, string after) => Assert.NotEmpty(FindBreakingChanges(before, after));
 
     [Theory]
@@ -83,6 +90,9 @@ public sealed class ApiRuleTests
     [InlineData("Closed() { }", "Closed() { } public abstract void Run();")]
     [InlineData("Closed() { }", "Closed() { } internal abstract void Run(); public void Stop() { }")]
     [InlineData("// More", "public interface INew : IStore { }")]
+    [InlineData("string text", "string text = null")]
+    [InlineData("int key", "int key = 0")]
+    [InlineData("// More", "public const string Hint = \"a required or abstract member\";")]
     public void An_addition_passes_and_is_listed(string before, string after)
     {
         Assert.Empty(FindBreakingChanges(before, after));
