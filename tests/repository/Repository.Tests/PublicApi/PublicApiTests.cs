@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Milena.Repository.Tests.Architecture;
@@ -10,6 +11,7 @@ public sealed class PublicApiTests
 {
     private static readonly string ReleasedFolder = Checkout.PathOf(".ci", "api", "released");
     private static readonly string AddedFile = Checkout.PathOf(".ci", "api", "added.txt");
+    private static readonly string VersionFile = Checkout.PathOf(".ci", "api", "version");
 
     [Fact]
     public void The_released_API_is_kept_and_each_addition_is_listed()
@@ -27,6 +29,12 @@ public sealed class PublicApiTests
             {
                 File.WriteAllText(Path.Combine(ReleasedFolder, $"{name}.txt"), ApiFact.FormatListing(facts));
             }
+
+            File.WriteAllText(VersionFile, $"{ReleaseTests.MainVersion}\n");
+        }
+        else
+        {
+            AssertBaselineIsNewestRelease();
         }
 
         var added = current.SelectMany(assembly => assembly.Value.Except(ReadReleased(assembly.Key))).ToList();
@@ -40,6 +48,16 @@ public sealed class PublicApiTests
         Assert.True(
             differences.Count == 0,
             $"The public API differs from added.txt. If that is meant, run .ci/check-api --update.\n{ApiFact.FormatListing(differences)}");
+    }
+
+    private static void AssertBaselineIsNewestRelease()
+    {
+        var page = File.ReadAllText(Checkout.PathOf("docs", "reference", "releases.md"));
+        var newest = Regex.Matches(page, @"(?m)^\| (\d+\.\d+\.\d+) \|")[^1].Groups[1].Value;
+        var baseline = File.ReadAllText(VersionFile).Trim();
+        Assert.True(
+            baseline == newest,
+            $".ci/api has the API of {baseline}, but the last row of releases.md is {newest}. That page lists the steps after a release.");
     }
 
     private static HashSet<ApiFact> ReadReleased(string assembly)
