@@ -40,6 +40,7 @@ internal static class CompareCommand
         Require(OperatingSystem.IsLinux(), "bench compare runs only on Linux.");
         Require(File.Exists(options.MilenaProgram), $"There is no program '{options.MilenaProgram}'.");
         Require(options.BaselineProgram is null || File.Exists(options.BaselineProgram), $"There is no program '{options.BaselineProgram}'.");
+        Require(!options.WritesPages || !IsInMemory(Path.GetTempPath()), "--write needs TMPDIR on a disk: in memory, a sync costs nothing.");
         Require(!options.WritesPages || Checkout.Configuration == "Release", "--write needs a Release build.");
         if (options.Systems.Contains(SystemNames.Kafka))
         {
@@ -50,6 +51,13 @@ internal static class CompareCommand
         {
             Require(Directory.Exists(Path.GetDirectoryName(file)) && !Directory.Exists(file), $"'{file}' is not a file in an existing folder.");
         }
+    }
+
+    private static bool IsInMemory(string folder)
+    {
+        var result = ExternalProgram.Run("stat", "-f", "-c", "%T", folder);
+        Require(result.ExitCode == 0, $"The file system of '{folder}' is unknown: {result.Error.Trim()}");
+        return result.Output.Trim() is "tmpfs" or "ramfs";
     }
 
     private static void Require(bool condition, string message)

@@ -42,6 +42,21 @@ public sealed class CompareCommandTests : IDisposable
         Assert.False(File.Exists(JsonFile));
     }
 
+    [SkippableFact]
+    public void Figures_from_tmpfs_are_not_published()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "The load uses epoll");
+        var command = new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, "bench.dll"), "compare", "--write"]);
+        command.Environment["TMPDIR"] = "/dev/shm";
+        // Without the jars, no measurement starts even if the check is broken.
+        command.Environment.Remove("KAFKA_LIBS");
+
+        var result = ExternalProgram.Run(command);
+
+        Assert.Equal(BenchException.Unusable, result.ExitCode);
+        Assert.Contains("--write needs TMPDIR on a disk", result.Error);
+    }
+
     private ProgramResult RunTrial(params string[] arguments)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The load uses epoll");
