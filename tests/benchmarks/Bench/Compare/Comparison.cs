@@ -16,6 +16,11 @@ internal sealed class Comparison(CompareOptions options, Measurements measuremen
     {
         var rows = options.Rows.OfType<ClusterRow>().ToLookup(row => row.Setup);
         MeasureOnSharedClusters(rows[ClusterSetup.Warm], settings: [], options.WarmUp);
+        foreach (var row in rows[ClusterSetup.Dedicated])
+        {
+            MeasureOnSharedClusters([row], settings: [], options.WarmUp);
+        }
+
         MeasureOnSharedClusters(rows[ClusterSetup.Compacting], ["log.cleaner.backoff.ms=100"], warmUp: TimeSpan.Zero);
         foreach (var row in rows[ClusterSetup.Fresh])
         {

@@ -4,8 +4,8 @@ using Confluent.Kafka;
 namespace Milena.Bench.Compare;
 
 /// <summary>The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.</summary>
-/// <remarks>The nodes are cold afterwards, so this is the last row on the warm clusters.</remarks>
-internal sealed class ManyPartitionsRow(string name) : ClusterRow(name)
+/// <remarks>It has its own clusters, because what other rows leave would count in the memory and in the recovery.</remarks>
+internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterSetup.Dedicated)
 {
     private const int Topics = 50;
     private const int PartitionsPerTopic = 100;

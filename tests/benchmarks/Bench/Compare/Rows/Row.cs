@@ -36,6 +36,9 @@ internal enum ClusterSetup
     /// <summary>Started and warmed up once, for all such rows.</summary>
     Warm,
 
+    /// <summary>Started and warmed up for this row alone.</summary>
+    Dedicated,
+
     /// <summary>Started once, with a log cleaner that looks for work often.</summary>
     Compacting,
 
@@ -53,7 +56,8 @@ internal abstract class ClusterRow(string name, ClusterSetup setup = ClusterSetu
     /// <summary>False if a round leaves the cluster unfit for another one.</summary>
     public virtual bool IsRepeatable => true;
 
-    public override bool Supports(string system, int nodes) => system != SystemNames.Floor && (nodes == 1 || setup == ClusterSetup.Warm);
+    public override bool Supports(string system, int nodes) =>
+        system != SystemNames.Floor && (nodes == 1 || setup is ClusterSetup.Warm or ClusterSetup.Dedicated);
 
     /// <returns>The figures, by their <see cref="Units"/>.</returns>
     public abstract Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop);
