@@ -6,6 +6,8 @@ namespace Milena.Bench;
 /// <summary>The broker under load: whether it responds, and the topics made on it, which are deleted again.</summary>
 internal sealed class Broker : IDisposable
 {
+    public const string TopicPrefix = "bench-";
+
     private readonly IAdminClient _admin;
     private readonly BenchOptions _options;
 
@@ -41,7 +43,7 @@ internal sealed class Broker : IDisposable
     /// <param name="settings">Of the topic; null for the broker's.</param>
     public async Task WithTopicAsync(int partitions, Func<string, Task> use, Dictionary<string, string>? settings = null)
     {
-        var topic = $"bench-{Guid.NewGuid():N}";
+        var topic = $"{TopicPrefix}{Guid.NewGuid():N}";
         await CreateAsync(topic, partitions, settings);
         try
         {

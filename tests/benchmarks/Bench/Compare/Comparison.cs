@@ -8,6 +8,9 @@ internal sealed class Comparison(CompareOptions options, Measurements measuremen
 {
     private const long MaxBytesPerWarmUpCycle = 100_000_000;
 
+    // Each round waits for the deletion of its files. Compaction keeps the default, because it deletes segments while it is measured.
+    private const string PromptDeletion = "log.segment.delete.delay.ms=1000";
+
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan MaxWarmUpCycle = TimeSpan.FromSeconds(5);
     private static readonly ProduceShape WarmUpShape = new(Connections: 32, InFlight: 5, Records: 2, ValueBytes: 100);
@@ -15,10 +18,10 @@ internal sealed class Comparison(CompareOptions options, Measurements measuremen
     public void MeasureRows()
     {
         var rows = options.Rows.OfType<ClusterRow>().ToLookup(row => row.Setup);
-        MeasureOnSharedClusters(rows[ClusterSetup.Warm], settings: [], options.WarmUp);
+        MeasureOnSharedClusters(rows[ClusterSetup.Warm], [PromptDeletion], options.WarmUp);
         foreach (var row in rows[ClusterSetup.Dedicated])
         {
-            MeasureOnSharedClusters([row], settings: [], options.WarmUp);
+            MeasureOnSharedClusters([row], [PromptDeletion], options.WarmUp);
         }
 
         MeasureOnSharedClusters(rows[ClusterSetup.Compacting], ["log.cleaner.backoff.ms=100"], warmUp: TimeSpan.Zero);

@@ -9,6 +9,8 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 {
     private const int QuotedLogCharacters = 1000;
 
+    private static readonly TimeSpan DefaultDeletionDelay = TimeSpan.FromSeconds(60);
+
     private readonly List<RunningProgram> _programs = [];
     private int _createdTopics;
 
@@ -72,9 +74,9 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     }
 
     /// <summary>Waits for a condition, unless a node ends or the user interrupts.</summary>
-    public void WaitUntil(Func<bool> condition, string expected)
+    public void WaitUntil(Func<bool> condition, string expected, TimeSpan extraTime = default)
     {
-        Wait.Until(IsMet, Wait.Timeout, () => expected);
+        Wait.Until(IsMet, Wait.Timeout + extraTime, () => expected);
 
         bool IsMet()
         {
@@ -108,6 +110,13 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
         SyncDisk();
     }
 
+    /// <summary>Brokers remove the files of a deleted topic in the background, which would disturb a later round.</summary>
+    /// <param name="topicPattern">A topic's name, which may contain <c>*</c>.</param>
+    public void WaitForFileDeletion(string topicPattern) => WaitUntil(
+        () => !Directory.EnumerateDirectories(Folder, $"{topicPattern}-*", SearchOption.AllDirectories).Any(),
+        $"the files of {topicPattern} are deleted",
+        DefaultDeletionDelay);
+
     public void Dispose()
     {
         KillNodes();
@@ -127,7 +136,11 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
         return admin.AwaitLeaders(topic, partitions);
     }
 
-    protected virtual void DeleteTopic(string topic) => new ClusterAdmin(this).DeleteTopic(topic);
+    protected virtual void DeleteTopic(string topic)
+    {
+        new ClusterAdmin(this).DeleteTopic(topic);
+        WaitForFileDeletion(topic);
+    }
 
     private double SumOverNodes(Func<Process, double> read)
     {

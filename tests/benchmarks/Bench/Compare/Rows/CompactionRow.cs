@@ -21,6 +21,7 @@ internal sealed class CompactionRow(string name) : ClusterRow(name, ClusterSetup
             Timeout = Wait.Timeout,
         };
         var results = CompactAsync(compaction, stop).GetAwaiter().GetResult();
+        cluster.WaitForFileDeletion($"{Broker.TopicPrefix}*");
         cluster.SyncDisk();
         if (results is not [{ Latency: { } before }, { Latency: { } meanwhile, Records: > 0 } compacted])
         {
