@@ -52,7 +52,7 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         var isOnce = options.ContainsKey("exactly-once");
         var isInMemory = options.ContainsKey("kafka-in-memory") && row.StateMegabytes == 0;
         using var milena = Wants("libraries", "milena") ? Library.StartMilena(row, isOnce) : null;
-        using var kafka = Wants("libraries", "kafka") ? Library.StartKafka(Needed("kafka-libs"), row, isInMemory, isOnce) : null;
+        using var kafka = Wants("libraries", "kafka") ? Library.StartKafka(Needed("kafka-libs"), _folder, row, isInMemory, isOnce) : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
         var (small, smallName) = (row.Times(row.IsRestore ? 0.05 : 0.5), $"{row.Name}-warm");

@@ -24,12 +24,20 @@ internal sealed class Library(string name, Process process) : IDisposable
         Start(Milena, Environment.ProcessPath!, ["passes", row.Topology, $"{row.StateMegabytes}", $"{isOnce}"]);
 
     /// <param name="libraries">The folder with Kafka's jars.</param>
+    /// <param name="folder">A temporary folder, for the compiled classes.</param>
     /// <param name="isInMemory">Whether in-memory stores replace RocksDB, which is the default of Kafka Streams.</param>
-    public static Library StartKafka(string libraries, Row row, bool isInMemory, bool isOnce) => Start(Kafka, "java",
-    [
-        "-Xmx2g", "-cp", Path.Combine(libraries, "*"), Path.Combine(AppContext.BaseDirectory, "Passes.java"),
-        row.Topology, $"{isInMemory}", $"{isOnce}",
-    ]);
+    public static Library StartKafka(string libraries, string folder, Row row, bool isInMemory, bool isOnce)
+    {
+        var jars = Path.Combine(libraries, "*");
+        var classes = Path.Combine(folder, "classes");
+        if (!Directory.Exists(classes))
+        {
+            CompilePasses(jars, classes);
+        }
+
+        var classPath = $"{classes}{Path.PathSeparator}{jars}";
+        return Start(Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isOnce}"]);
+    }
 
     /// <summary>Times a new application from its first record until the broker has the commit of its last one.</summary>
     /// <param name="isChecked">Whether to read the output for <see cref="Pass.Result"/>.</param>
@@ -57,6 +65,18 @@ internal sealed class Library(string name, Process process) : IDisposable
         process.StandardInput.Close();
         if (!process.WaitForExit(TimeSpan.FromSeconds(5))) process.Kill();
         process.Dispose();
+    }
+
+    // Java can run a source file, but the compiler would then count as memory of Kafka Streams.
+    private static void CompilePasses(string jars, string classes)
+    {
+        var source = Path.Combine(AppContext.BaseDirectory, "Passes.java");
+        using var compiler = Process.Start("javac", ["-proc:none", "-cp", jars, "-d", classes, source]);
+        compiler.WaitForExit();
+        if (compiler.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"javac has ended with exit code {compiler.ExitCode}.");
+        }
     }
 
     private static Library Start(string name, string program, string[] arguments) =>
