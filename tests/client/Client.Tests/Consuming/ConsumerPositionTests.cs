@@ -230,7 +230,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     private void Transaction(string topic, string value, bool commit)
     {
         var find = Ask<FindCoordinatorResponse>(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
-        Skip.If(find.Coordinators[0].ErrorCode == ErrorCode.TransactionalIdAuthorizationFailed, "this server has no transactions yet");
+        Assert.NotEqual(ErrorCode.TransactionalIdAuthorizationFailed, find.Coordinators[0].ErrorCode);
         InitProducerIdResponse producer = null!;
         Wait.Until(
             () => (producer = Ask<InitProducerIdResponse>(ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = "payer", TransactionTimeoutMs = 60_000 })).ErrorCode == ErrorCode.None,
