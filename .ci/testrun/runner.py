@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 # A test that hangs is ended and named.
-HANG_TIMEOUTS = {'full': '10m', 'nightly': '40m'}
+HANG_TIMEOUTS = {'full': '10m', 'nightly': '85m'}
 
 
 def run_jobs(jobs, results):

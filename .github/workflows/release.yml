@@ -15,7 +15,7 @@ jobs:
   draft:
     needs: linux
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 100
     permissions:
       contents: write
     steps:

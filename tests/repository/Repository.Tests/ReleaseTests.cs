@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Milena.Compatibility.Tests.Conformance;
@@ -11,6 +12,9 @@ namespace Milena.Repository.Tests;
 public sealed class ReleaseTests : IDisposable
 {
     private const string Notice = "THIRD-PARTY-NOTICES.txt";
+
+    // 35 minutes for the packages, and 10 for each of the four archives. It must stay below the hang timeout in .ci/testrun/runner.py.
+    private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(75);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-release-").FullName;
 
@@ -32,7 +36,7 @@ public sealed class ReleaseTests : IDisposable
 
     [SkippableFact]
     [Trait("Set", "Full")]
-    public void A_release_has_all_its_files_with_their_checksums_and_notices()
+    public async Task A_release_has_all_its_files_with_their_checksums_and_notices()
     {
         var given = Environment.GetEnvironmentVariable("RELEASE_FOLDER");
         Skip.IfNot(OperatingSystem.IsLinux() && (TestProfile.IsNightly || given is not null), "it builds everything again; PROFILE=nightly has it");
@@ -76,6 +80,8 @@ public sealed class ReleaseTests : IDisposable
         Assert.All(dependencies.Except(["Microsoft.Data.Sqlite", "Grpc.Tools"]), id => Assert.True(
             File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg")) || whole.Contains($"\n{id} ", StringComparison.Ordinal), id));
 
+        await AssertArchiveServesAsync(release);
+
         string Shell(string command) => Clients.Run("env", null, ["-C", release, "bash", "-o", "pipefail", "-c", command]);
     }
 
@@ -103,6 +109,16 @@ public sealed class ReleaseTests : IDisposable
         return reader.ReadToEnd();
     }
 
+    /// <summary>Unpacks the archive for this machine, and starts a node from it.</summary>
+    private async Task AssertArchiveServesAsync(string release)
+    {
+        var processor = RuntimeInformation.OSArchitecture.ToString().ToLowerInvariant();
+        var archive = $"milena-{MainVersion}-linux-{processor}";
+        Clients.Run("tar", null, ["-xzf", Path.Combine(release, $"{archive}.tar.gz"), "-C", _folder]);
+        using var node = new NodeProcess { Executable = Path.Combine(_folder, archive, "milena") }.Start();
+        await ConfluentClient.AssertServesAsync(node.Address);
+    }
+
     /// <remarks>In a copy: building here would replace files that other tests are running.</remarks>
     private string Build()
     {
@@ -110,7 +126,7 @@ public sealed class ReleaseTests : IDisposable
             git -C "$0" ls-files -z | tar -C "$0" --null -T - -c | tar -C "$1" -x
             "$1/deploy/packaging/release.sh" >&2
             """;
-        Clients.Run("bash", null, ["-ec", Script, Checkout.Root, _folder], TimeSpan.FromMinutes(35));
+        Clients.Run("bash", null, ["-ec", Script, Checkout.Root, _folder], BuildTimeout);
         return Path.Combine(_folder, "out", "release");
     }
 }
