@@ -66,7 +66,9 @@ do {
 $projectFolders = $projects.ForEach({ [regex]::Escape($_.Folder) }) -join '|'
 $hasChangesOutsideProjects = [bool] ($changed -notmatch "^($projectFolders)")
 foreach ($project in $testProjects) {
-    if ($project.File -in $affected -or ($hasChangesOutsideProjects -and (Test-ReadsWorkingCopy $project))) {
+    # Its rules cover every source file and the public API, also of projects that it does not refer to.
+    $checksAllFiles = $project.Name -eq 'Repository.Tests'
+    if ($checksAllFiles -or $project.File -in $affected -or ($hasChangesOutsideProjects -and (Test-ReadsWorkingCopy $project))) {
         $project.Name
     }
 }

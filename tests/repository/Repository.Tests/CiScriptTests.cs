@@ -24,12 +24,12 @@ public sealed class CiScriptTests
     {
         (string File, string Ending)[] changes =
         [
-            ("src/Low/New.cs", "=A.Tests"),
-            ("src/High/Linked.cs", "=A.Tests+B.Tests"),
-            ("tests/B/New.cs", "=B.Tests"),
-            ("tests/page.md", "=B.Tests"),
-            ("src/Directory.Build.props", "=A.Tests+B.Tests"),
-            ("src/Unused/New.cs", "no change affects a test project."),
+            ("src/Low/New.cs", "=A.Tests+Repository.Tests"),
+            ("src/High/Linked.cs", "=A.Tests+B.Tests+Repository.Tests"),
+            ("tests/B/New.cs", "=B.Tests+Repository.Tests"),
+            ("tests/page.md", "=B.Tests+Repository.Tests"),
+            ("src/Directory.Build.props", "=A.Tests+B.Tests+Repository.Tests"),
+            ("src/Unused/New.cs", "=Repository.Tests"),
         ];
         using var copy = new ScriptCopy();
         copy.AddFile(".ci/find-affected-tests.ps1", File.ReadAllText(Checkout.PathOf(".ci", "find-affected-tests.ps1")));
@@ -39,8 +39,10 @@ public sealed class CiScriptTests
         copy.AddFile("tests/A/A.Tests.csproj", """<Project><ProjectReference Include="../../src/High/High.csproj" /></Project>""");
         copy.AddFile("tests/B/B.Tests.csproj", """<Project><Compile Include="Own.cs;../../src/High/Link*.cs" /></Project>""");
         copy.AddFile("tests/B/Own.cs", "Checkout.PathOf");
+        copy.AddFile("tests/Repository/Repository.Tests.csproj", "<Project />");
         copy.AddFile("Cluster.sln", """
             "tests\A\A.Tests.csproj" "tests\B\B.Tests.csproj" "src\High\High.csproj" "src\Low\Low.csproj" "src\Unused\Unused.csproj"
+            "tests\Repository\Repository.Tests.csproj"
             """);
         var script = $$"""
             Set-Location '{{Path.GetDirectoryName(copy.Script)}}'
@@ -53,13 +55,15 @@ public sealed class CiScriptTests
                 ./build.ps1 test --changed=HEAD -DryRun
                 Save-Commit
             }
+            ./build.ps1 test --changed=HEAD -DryRun
             ./build.ps1 test --changed -DryRun -v q
             """;
 
         var result = await BuildScript.StartAsync("dotnet", BuildScript.PowerShell, "-NoProfile", "-NonInteractive", "-Command", script);
 
-        Assert.True(result.Output.Count == changes.Length + 1, result.Text + result.Error);
+        Assert.True(result.Output.Count == changes.Length + 2, result.Text + result.Error);
         Assert.All(changes, (change, index) => Assert.EndsWith(change.Ending, result.Output[index], StringComparison.Ordinal));
-        Assert.Equal("dotnet test Cluster.sln -c Release -p:MilenaTests=A.Tests+B.Tests -v q", result.Output[^1]);
+        Assert.Equal("Nothing to run: no change affects a test project.", result.Output[^2]);
+        Assert.Equal("dotnet test Cluster.sln -c Release -p:MilenaTests=A.Tests+B.Tests+Repository.Tests -v q", result.Output[^1]);
     }
 }
