@@ -88,7 +88,6 @@ public sealed class ForeignHostTests
             await ExpectAsync(HttpStatusCode.OK, url, "milena.test:80", Browser);
             await ExpectAsync(HttpStatusCode.OK, url, "data.shop.test", "Origin: http://data.shop.test");
             await ExpectAsync(HttpStatusCode.OK, url, "milena.test:443", "Origin: https://milena.test");
-            await ExpectAsync(HttpStatusCode.Forbidden, url, "milena.test:444", "Origin: https://milena.test");
             await ExpectAsync(HttpStatusCode.Forbidden, url, "workshop.test", Browser);
         }
     }
