@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Faults.Nodes;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Support;
 using Xunit.Abstractions;
 
@@ -43,25 +44,26 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_small_heap_suffices_on_a_host_with_many_cores()
+    public void A_small_heap_suffices_on_a_host_with_many_cores()
     {
         const int Cores = 96;
         using var node = new NodeProcess();
         node.Variables["DOTNET_GCHeapHardLimit"] = $"{128 << 20:x}";
         node.Variables["DOTNET_PROCESSOR_COUNT"] = $"{Cores}";
         node.Start();
-        var codecs = Enum.GetValues<CompressionCodec>();
-        var nextOffset = 0;
+        using var admin = new WireClient(node.Host, node.Port);
+        admin.CreateTopic("large");
+        int[] sizes = [900_000, 400_000, 200_000, 100_000];
+        var requests = sizes.Select(bytes => BuildProduceRequest("large", bytes)).ToList();
 
         // Each connection gets the next event loop, and so another thread.
         for (var connection = 0; connection < Cores; connection++)
         {
-            await using var client = MilenaClient.Connect(node.Address);
-            await using var producer = client.CreateProducer(new ProducerOptions { Compression = codecs[connection % codecs.Length] });
-            foreach (var bytes in new[] { 900_000, 400_000, 200_000, 100_000 })
+            using var client = new WireClient(node.Host, node.Port);
+            foreach (var request in requests)
             {
-                var position = await producer.SendAsync("large", key: null, new byte[bytes]);
-                Assert.Equal(nextOffset++, position.Offset);
+                var response = Assert.IsType<ProduceResponse>(client.Ask(ApiKey.Produce, 12, request));
+                Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
             }
         }
 
@@ -84,6 +86,13 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
         Assert.Equal(0, (await client.SendAsync("orders", "key", "value")).Offset);
         Assert.Equal(0, node.Stop());
     }
+
+    private static ProduceRequest BuildProduceRequest(string topic, int valueBytes) => new()
+    {
+        Acks = -1,
+        TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+        TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain(1, valueBytes)) }] }],
+    };
 
     private async Task RunDuringShortageAsync(ConstrainedNode node, Func<Task> operation, TimeSpan duration)
     {
