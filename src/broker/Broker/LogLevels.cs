@@ -24,7 +24,12 @@ public sealed class LogLevels
         /// <summary>Null while the logger follows its parent.</summary>
         internal LogLevel? Own
         {
-            get => _own is var own and not Inherited ? own : null;
+            get
+            {
+                var own = _own;
+                return own != Inherited ? own : null;
+            }
+
             set => _own = value ?? Inherited;
         }
     }

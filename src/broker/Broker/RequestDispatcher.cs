@@ -29,7 +29,10 @@ public sealed class RequestDispatcher : IRequestDispatcher
         AuditTrail? audit = null,
         ServiceErrors? errors = null)
     {
-        (_authorizer, _quotas, _audit, _serviceRejected) = (authorizer, quotas, audit, errors is null ? null : errors.TryReport);
+        _authorizer = authorizer;
+        _quotas = quotas;
+        _audit = audit;
+        _serviceRejected = errors is null ? null : errors.TryReport;
         foreach (var handler in handlers)
         {
             _handlers[(short)handler.Key] = handler;
@@ -63,7 +66,9 @@ public sealed class RequestDispatcher : IRequestDispatcher
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
     {
         var handler = HandlerOf(context.ApiKey)!;
-        (context.Authorizer, context.Audit, context.ServiceRefused) = (_authorizer, _audit, _serviceRejected);
+        context.Authorizer = _authorizer;
+        context.Audit = _audit;
+        context.ServiceRefused = _serviceRejected;
         context.Message = _audit is null ? null : request;
         if (handler is IGuardedApiHandler guarded
             && context.Check(handler.Permissions[0].Operation, guarded.ResourceOf(request)) is var error and not ErrorCode.None)

@@ -55,7 +55,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             {
                 while (!TryReadKeys(pass, passes, cancellation))
                 {
-                    (pass, passes) = (0, passes * 4);
+                    pass = 0;
+                    passes = passes * 4;
                 }
 
                 await CrossOutAsync(cancellation).ConfigureAwait(false);
@@ -107,7 +108,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         var start = _log.LogStartOffset;
         var aborted = _log.AbortedTransactions(start, _end)
             .ToLookup(transaction => transaction.ProducerId, transaction => (transaction.FirstOffset, transaction.LastOffset));
-        var (isTooLarge, batch, isCommitted) = (false, -1L, false);
+        var isTooLarge = false;
+        var batch = -1L;
+        var isCommitted = false;
         _keys.Clear();
         LogReplay.Run(_log, start, _end, (in header, in record) =>
         {
@@ -140,7 +143,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     /// <summary>Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a later one.</summary>
     private async Task CrossOutAsync(CancellationToken cancellation)
     {
-        var (offset, emptyResponses) = (_log.LogStartOffset, 0);
+        var offset = _log.LogStartOffset;
+        var emptyResponses = 0;
         while ((offset < _end || _keys.Count > 0 || _isContinued.Count < _open.Count) && !partition.IsEnded)
         {
             await _connection.WaitForQuotaAsync(cancellation).ConfigureAwait(false);
@@ -160,7 +164,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             }
 
             var next = data is null ? offset : CrossOut(data.Records.Memory.Span, offset);
-            (emptyResponses, offset) = (next == offset ? emptyResponses + 1 : 0, next);
+            emptyResponses = next == offset ? emptyResponses + 1 : 0;
+            offset = next;
             _sourceStart = Math.Max(_sourceStart, data?.LogStartOffset ?? 0);
             if (offset >= data?.HighWatermark && offset >= _end)
             {
@@ -196,7 +201,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
     private void CrossOut(in RecordBatchHeader header, in RecordView record)
     {
-        var (key, offset) = (XxHash3.HashToUInt64(record.Key), header.BaseOffset + record.OffsetDelta);
+        var key = XxHash3.HashToUInt64(record.Key);
+        var offset = header.BaseOffset + record.OffsetDelta;
         if (_keys.TryGetValue(key, out var ours)
             && (offset > ours.Offset || (offset == ours.Offset && XxHash3.HashToUInt64(record.Value) == ours.Value)))
         {

@@ -26,9 +26,12 @@ internal static class Histories
         using var slice = log.Read(their.LastOffset, log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out var info);
         if (slice is null)
         {
-            return info.Error == ErrorCode.None || their.LastOffset < info.LogStartOffset
-                ? true
-                : throw new InvalidDataException($"The batch at offset {their.LastOffset} here cannot be read: {info.Error}.");
+            if (info.Error != ErrorCode.None && their.LastOffset >= info.LogStartOffset)
+            {
+                throw new InvalidDataException($"The batch at offset {their.LastOffset} here cannot be read: {info.Error}.");
+            }
+
+            return true;
         }
 
         var ours = slice.ToArray();

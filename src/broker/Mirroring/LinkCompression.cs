@@ -35,7 +35,8 @@ internal sealed class LinkCompression(TimeProvider time)
     {
         if (_wasFull && isFull && !IsDecided && bytes < SlowBytesPerSecond * took.TotalSeconds)
         {
-            (_decidedAt, _pays) = (time.GetTimestamp(), true);
+            _decidedAt = time.GetTimestamp();
+            _pays = true;
         }
 
         _wasFull = isFull;
@@ -62,7 +63,12 @@ internal sealed class LinkCompression(TimeProvider time)
             var buffer = BytePool.Rent(plain!.Length);
             plain.Span.CopyTo(buffer);
             var reader = new ProtocolReader(buffer.AsMemory(0, plain.Length));
-            var response = FetchResponse.TryRead(ref reader, version, out var read) ? read : throw new InvalidDataException("It sends no fetch.");
+            if (!FetchResponse.TryRead(ref reader, version, out var read))
+            {
+                throw new InvalidDataException("It sends no fetch.");
+            }
+
+            var response = read;
             response.ThrottleTimeMs = result.ThrottleTimeMs;
             return new Answer<FetchResponse>(response, buffer);
         }

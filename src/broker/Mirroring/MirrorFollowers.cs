@@ -116,7 +116,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
 
         foreach (var mirror in image.Mirrors.ByName.Values)
         {
-            var (all, here) = (0, 0);
+            var all = 0;
+            var here = 0;
             foreach (var topic in image.Mirrors.TopicsOf(mirror.Name).Where(topic => topic.IsReadOnly))
             {
                 var count = image.FindTopic(topic.Id)?.Partitions.Length ?? 0;

@@ -32,7 +32,10 @@ internal sealed class MirrorSource : IAsyncDisposable
 
     public MirrorSource(MirrorImage mirror, ReplicaHost replicas, ILoggerFactory logs)
     {
-        (_mirror, _logs, Time, Logger) = (mirror, logs, replicas.Time, logs.CreateLogger("Milena.Mirroring"));
+        _mirror = mirror;
+        _logs = logs;
+        Time = replicas.Time;
+        Logger = logs.CreateLogger("Milena.Mirroring");
         Quota = new ReplicationQuota(Time, replicas.Settings.QuotaWindows, replicas.Settings.QuotaWindow)
         {
             BytesPerSecond = mirror.Settings.MaxBytesPerSecond ?? ReplicationQuota.Unlimited,
@@ -95,7 +98,8 @@ internal sealed class MirrorSource : IAsyncDisposable
     /// <summary>Gives a partition up: following it further would mix two histories, or leave records out.</summary>
     public void Stop(MirroredPartition partition, string reason)
     {
-        var (name, topic) = (_mirror.Name, partition.Replica.TopicPartition.Topic);
+        var name = _mirror.Name;
+        var topic = partition.Replica.TopicPartition.Topic;
         reason += $" To copy the topic again, delete it here and run: milena mirror resume {name} {topic}";
         partition.ReportError(reason);
         MirroringEvents.Stopped(Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);

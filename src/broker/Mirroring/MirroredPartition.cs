@@ -84,7 +84,11 @@ internal sealed class MirroredPartition(
     public void End() => _isEnded = true;
 
     /// <summary>Whatever happened since the last response, the source's log may be another one now. The next fetch checks that.</summary>
-    public void RestartFollowing(SourceLeader leader) => (Leader, VerifiedEnd) = (leader, -1);
+    public void RestartFollowing(SourceLeader leader)
+    {
+        Leader = leader;
+        VerifiedEnd = -1;
+    }
 
     public void ReportError(string error) => _report = _report with { Error = error };
 
@@ -107,8 +111,11 @@ internal sealed class MirroredPartition(
     /// <param name="at">The timestamp of the response.</param>
     public void RecordFetch(int bytes, long sourceEnd, long at)
     {
-        var (end, caughtUpAt) = (replica.Log.LogEndOffset, _report.CaughtUpAt);
-        (VerifiedEnd, Failures, ShortResponses) = (end, 0, 0);
+        var end = replica.Log.LogEndOffset;
+        var caughtUpAt = _report.CaughtUpAt;
+        VerifiedEnd = end;
+        Failures = 0;
+        ShortResponses = 0;
         if (bytes > 0)
         {
             ServedAt = at;

@@ -42,7 +42,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         var request = new FetchRequest { MaxWaitMs = (int)maxWait.TotalMilliseconds, MinBytes = 1, MaxBytes = WithinBuffer(limit) };
         foreach (var (partition, offset) in wanted)
         {
-            var (name, leader) = (partition.Replica.TopicPartition, partition.Leader);
+            var name = partition.Replica.TopicPartition;
+            var leader = partition.Leader;
             if (request.Topics.Count == 0 || request.Topics[^1].Topic != name.Topic)
             {
                 request.Topics.Add(new() { Topic = name.Topic, TopicId = leader.TopicId });
@@ -68,7 +69,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         var bytes = response.Message.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
         source.Quota.Record(bytes);
         _throttle = TimeSpan.FromMilliseconds(Math.Max(0, response.Message.ThrottleTimeMs));
-        var (took, isFull) = (source.Time.GetElapsedTime(began), bytes > Math.Min(_maxBytes, MaxPartitionBytes) / 2);
+        var took = source.Time.GetElapsedTime(began);
+        var isFull = bytes > Math.Min(_maxBytes, MaxPartitionBytes) / 2;
         _compression.Measured(bytes, isFull, took);
         _maxBytes = took > SlowResponse ? Math.Max(MinFetchLimit, _maxBytes / 4) : bytes > _maxBytes / 2 ? Math.Min(MaxBytes,
             2 * _maxBytes) : _maxBytes;

@@ -34,7 +34,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     public SourceFetcher(MirrorSource source, ClusterLink cluster, int broker)
     {
-        (_source, _cluster, _broker) = (source, cluster, broker);
+        _source = source;
+        _cluster = cluster;
+        _broker = broker;
         _connection = new SourceConnection(source, cluster, broker, ConnectionUse.Fetching);
         _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(source.Logger, error)).Start(RunAsync, _stopping.Token);
     }
@@ -145,7 +147,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
             .DistinctBy(topic => topic.TopicId).ToDictionary();
         var open = requests.DistinctBy(fetch => fetch.Partition.Replica.TopicPartition)
             .ToDictionary(fetch => fetch.Partition.Replica.TopicPartition);
-        var (steps, outOfRange) = (new List<Task>(), new List<PartitionRequest>());
+        var steps = new List<Task>();
+        var outOfRange = new List<PartitionRequest>();
         using (var response = await _connection.FetchAsync(requests.Select(fetch => (fetch.Partition, fetch.Offset)), maxWait,
             _stopping.Token)
             .ConfigureAwait(false))
@@ -189,7 +192,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     private void TakeStart(PartitionRequest request, ListOffsetsResponse.ListOffsetsPartitionResponse? start)
     {
-        var (partition, end) = (request.Partition, request.End);
+        var partition = request.Partition;
+        var end = request.End;
         if (start is not { ErrorCode: ErrorCode.None })
         {
             _source.Rejected(Release(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
@@ -227,7 +231,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     private async Task TakeBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long at)
     {
-        var (partition, end, log) = (request.Partition, request.End, request.Partition.Replica.Log);
+        var partition = request.Partition;
+        var end = request.End;
+        var log = request.Partition.Replica.Log;
         // The response's buffer is this fetcher's own, so leader epochs may be stamped in place.
         var bytes = MemoryMarshal.AsMemory(data.Records.Memory);
         var batches = FetchedBatches.Of(bytes.Span, Math.Max(end, request.Offset));

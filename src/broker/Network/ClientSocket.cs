@@ -28,7 +28,8 @@ internal sealed class ClientSocket : IClientSocket
     {
         _time = time;
         var remote = (IPEndPoint)socket.RemoteEndPoint!;
-        (RemoteAddress, RemotePort) = (TextOf(remote.Address), remote.Port);
+        RemoteAddress = TextOf(remote.Address);
+        RemotePort = remote.Port;
         _socket = socket;
         // Responses are already batched before they are sent, so Nagle's algorithm would only add delay.
         _socket.TryDisableDelay();
@@ -47,7 +48,14 @@ internal sealed class ClientSocket : IClientSocket
 
     public int RemotePort { get; }
 
-    public TimeSpan Blocked => Interlocked.Read(ref _blockedSince) is var since and not NotBlocked ? _time.GetElapsedTime(since) : TimeSpan.Zero;
+    public TimeSpan Blocked
+    {
+        get
+        {
+            var since = Interlocked.Read(ref _blockedSince);
+            return since is not NotBlocked ? _time.GetElapsedTime(since) : TimeSpan.Zero;
+        }
+    }
 
     /// <summary>Bytes that the system has received and that can be taken without waiting.</summary>
     public int Available => _socket.Available;

@@ -47,7 +47,8 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
             var now = time.GetElapsedTime(_startedAt).Ticks;
             if (now / Second != _second)
             {
-                (_second, _newInSecond) = (now / Second, 0);
+                _second = now / Second;
+                _newInSecond = 0;
             }
 
             return _newInSecond++ < max ? TimeSpan.Zero : TimeSpan.FromTicks(Second - (now % Second));

@@ -46,8 +46,15 @@ public sealed class RequestContext
     {
     }
 
-    internal RequestContext(ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId, RequestFrame? frame) =>
-        (Connection, ApiKey, ApiVersion, CorrelationId, ClientId, _frame) = (connection, apiKey, apiVersion, correlationId, clientId, frame);
+    internal RequestContext(ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId, RequestFrame? frame)
+    {
+        Connection = connection;
+        ApiKey = apiKey;
+        ApiVersion = apiVersion;
+        CorrelationId = correlationId;
+        ClientId = clientId;
+        _frame = frame;
+    }
 
     public ClientConnection Connection { get; }
     public short ApiKey { get; }
@@ -192,7 +199,11 @@ public sealed class ClientConnection(string id, string listenerName, string remo
 
     /// <summary>The client has authenticated.</summary>
     /// <param name="host">Null for the address of the connection.</param>
-    internal void LoggedIn(Principal principal, string? host = null) => (_principal, _host) = (principal, host ?? RemoteAddress);
+    internal void LoggedIn(Principal principal, string? host = null)
+    {
+        _principal = principal;
+        _host = host ?? RemoteAddress;
+    }
 
     /// <summary>Ends the wait of this connection's fetches. Called when a request other than a fetch has arrived.</summary>
     public void WakeUp()

@@ -47,7 +47,12 @@ internal sealed class KafkaConnection : IDisposable
         TimeProvider time,
         ILogger log)
     {
-        (_socket, _dispatcher, _settings, _processBudget, _time, _log) = (socket, dispatcher, settings, processBudget, time, log);
+        _socket = socket;
+        _dispatcher = dispatcher;
+        _settings = settings;
+        _processBudget = processBudget;
+        _time = time;
+        _log = log;
         _client = new ClientConnection(id, listenerName, socket.RemoteAddress, _closed.Token) { Time = time, RemotePort = socket.RemotePort };
         _client.Login = settings.Login is { } login ? new ClientLogin(_client, login, settings.Audit, time) : null;
         _connectionBudget = new ByteBudget(settings.MaxInFlightBytesPerConnection);

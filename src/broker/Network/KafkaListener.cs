@@ -58,8 +58,15 @@ public sealed class KafkaListener : IAsyncDisposable
         TimeProvider time,
         ILogger log)
     {
-        (_name, _listener, _dispatcher, _settings) = (name, listener, dispatcher, settings);
-        (_quota, _budget, _onDiskThread, _time, _log) = (quota, budget, onDiskThread, time, log);
+        _name = name;
+        _listener = listener;
+        _dispatcher = dispatcher;
+        _settings = settings;
+        _quota = quota;
+        _budget = budget;
+        _onDiskThread = onDiskThread;
+        _time = time;
+        _log = log;
         _rejections = new RejectionLog(name, time, log);
         _check = time.CreateTimer(_ => Check(), null, CheckInterval, CheckInterval);
     }

@@ -8,10 +8,13 @@ internal static class RecordsReader
 {
     /// <returns>Bytes read, at least one.</returns>
     /// <exception cref="EndOfStreamException">The file is shorter than the response has announced.</exception>
-    public static ValueTask<int> ReadAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread) =>
-        ReadCached(source, position, destination.Span) is var read and > 0
+    public static ValueTask<int> ReadAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
+    {
+        var read = ReadCached(source, position, destination.Span);
+        return read > 0
             ? ValueTask.FromResult(read)
             : new ValueTask<int>(ReadFromDiskAsync(source, position, destination, onDiskThread));
+    }
 
     /// <returns>Bytes that could be read without waiting for the disk; perhaps 0.</returns>
     public static int ReadCached(IRecordsSource source, int position, Span<byte> destination)
@@ -35,8 +38,11 @@ internal static class RecordsReader
     {
         var read = 0;
         await onDiskThread(() => read = source.Read(position, destination.Span));
-        return read > 0
-            ? read
-            : throw new EndOfStreamException($"a segment ended {source.Length - position} bytes before the end that its response had announced");
+        if (read <= 0)
+        {
+            throw new EndOfStreamException($"a segment ended {source.Length - position} bytes before the end that its response had announced");
+        }
+
+        return read;
     }
 }

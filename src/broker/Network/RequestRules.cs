@@ -46,7 +46,9 @@ internal static class RequestRules
         RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher,
         [NotNullWhen(true)] out RequestContext? context, out IRequestMessage? request, [NotNullWhen(false)] out string? reason)
     {
-        (context, request, reason) = (null, null, null);
+        context = null;
+        request = null;
+        reason = null;
         var bytes = frame.Bytes.Span;
         var apiKey = BinaryPrimitives.ReadInt16BigEndian(bytes);
         var apiVersion = BinaryPrimitives.ReadInt16BigEndian(bytes[2..]);

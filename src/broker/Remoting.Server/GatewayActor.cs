@@ -18,7 +18,8 @@ public sealed class GatewayActor : ReceiveActor
 
     public GatewayActor(GatewayServices services, SessionSettings settings)
     {
-        (_services, _settings) = (services, settings);
+        _services = services;
+        _settings = settings;
         Receive<OpenSession>(Open);
         Receive<Terminated>(ended => Ended(ended.ActorRef));
         Receive<Drain>(_ =>

@@ -29,7 +29,11 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 
     public GatewaySessionActor(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
     {
-        (_id, _client, _window, _services, _settings) = (id, client, window, services, settings);
+        _id = id;
+        _client = client;
+        _window = window;
+        _services = services;
+        _settings = settings;
         _version = Math.Min(open.MaxVersion, SessionSettings.MaxVersion);
         _credit = new IncomingCredit(window);
         var self = Self;

@@ -29,7 +29,8 @@ internal sealed class RequestSession
 
     public RequestSession(string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
     {
-        (_services, _responses) = (services, responses);
+        _services = services;
+        _responses = responses;
         _client = new ClientConnection(id, services.ListenerName, remoteAddress, _closed.Token);
         _requests = new RequestReader(requests.ReceiveAsync, RecordActivity);
         _throttled = new(

@@ -91,13 +91,20 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
                 return true;
             }
 
-            var (since, at) = (Volatile.Read(ref _inContactSince), Volatile.Read(ref _lastContactAt));
+            var since = Volatile.Read(ref _inContactSince);
+            var at = Volatile.Read(ref _lastContactAt);
             return since != Never && time.GetElapsedTime(at) <= _window && time.GetElapsedTime(since, at) >= _window;
         }
     }
 
-    public bool IsLost =>
-        Volatile.Read(ref _missingSince) is var since and not InTouch && time.GetElapsedTime(since) > timeouts.ControllerContact;
+    public bool IsLost
+    {
+        get
+        {
+            var since = Volatile.Read(ref _missingSince);
+            return since is not InTouch && time.GetElapsedTime(since) > timeouts.ControllerContact;
+        }
+    }
 
     private sealed record Committed(long EndOffset, long Timestamp);
 }

@@ -22,7 +22,8 @@ public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
     {
         if (mirrors.Find(topicId) is not { IsReadOnly: true, State: not MirrorState.HandingBack })
         {
-            return mirrors.FirstEpochOf(topicId, partition) is var epoch and > 0 ? settings with { OwnFromEpoch = epoch } : settings;
+            var epoch = mirrors.FirstEpochOf(topicId, partition);
+            return epoch > 0 ? settings with { OwnFromEpoch = epoch } : settings;
         }
 
         // The log's start follows the source's. Retention of its own could delete what the source keeps, and empty the copy while the source is away.

@@ -246,10 +246,13 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// <summary>
     /// Like <see cref="CheckLeader"/>, for a request that any replica may serve. A follower may serve it if its leader is known (KIP-392).
     /// </summary>
-    public ErrorCode CheckReplica(int currentLeaderEpoch) =>
-        CheckLeader(currentLeaderEpoch) is var error and not ErrorCode.NotLeaderOrFollower ? error
-        : Leadership.Leader == PartitionRegistration.NoLeader ? ErrorCode.NotLeaderOrFollower
-        : ErrorCode.None;
+    public ErrorCode CheckReplica(int currentLeaderEpoch)
+    {
+        var error = CheckLeader(currentLeaderEpoch);
+        return error != ErrorCode.NotLeaderOrFollower ? error
+            : Leadership.Leader == PartitionRegistration.NoLeader ? ErrorCode.NotLeaderOrFollower
+            : ErrorCode.None;
+    }
 
     /// <summary>Whether a request that knows <paramref name="currentLeaderEpoch"/> (-1: none) may be served here (KIP-320).</summary>
     public ErrorCode CheckLeader(int currentLeaderEpoch)

@@ -38,7 +38,11 @@ public sealed class ReplicaHost : IDisposable
         ITierStore? tierStore = null,
         RepairSettings? repair = null)
     {
-        (LogDirectories, _configs, Time, RecordTime, _logger) = (directories, configs, time, recordTime ?? time, logger);
+        LogDirectories = directories;
+        _configs = configs;
+        Time = time;
+        RecordTime = recordTime ?? time;
+        _logger = logger;
         _started = time.GetTimestamp();
         Settings = ReplicationSettings.From(configs);
         Metadata = new ReplicaMetadata(brokerId, metadata, configs);

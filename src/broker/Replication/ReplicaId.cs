@@ -31,6 +31,13 @@ public readonly record struct ReplicaId(Guid TopicId, int Partition, int BrokerI
         return true;
     }
 
-    public static ReplicaId Parse(string text) =>
-        TryParse(text, out var id) ? id : throw new FormatException($"'{text}' is not a replica id of the form topicId/partition@brokerId.");
+    public static ReplicaId Parse(string text)
+    {
+        if (!TryParse(text, out var id))
+        {
+            throw new FormatException($"'{text}' is not a replica id of the form topicId/partition@brokerId.");
+        }
+
+        return id;
+    }
 }

@@ -37,10 +37,13 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     public LogSettings SettingsOf(TopicPartition partition) => ForPartition(SettingsOf(partition.Topic), partition);
 
     /// <inheritdoc cref="SettingsOf(TopicPartition)"/>
-    public LogSettings ForPartition(LogSettings settings, TopicPartition partition) =>
-        store.Current is var image && image.FindTopic(partition.Topic) is { } topic
+    public LogSettings ForPartition(LogSettings settings, TopicPartition partition)
+    {
+        var image = store.Current;
+        return image.FindTopic(partition.Topic) is { } topic
             ? MirrorRole.Adjust(settings, image.Mirrors, topic.Id, partition.Partition)
             : settings;
+    }
 
     public bool AllowsUncleanElection(string topic) => bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
 

@@ -18,8 +18,12 @@ public sealed class AppendRun : IDisposable
     private readonly Dictionary<long, (short Epoch, long Sequence)> _nextOfProducers = [];
     private long _records;
 
-    internal AppendRun(LogAppender appender, int leaderEpoch, Action checkInvariants) =>
-        (_appender, _leaderEpoch, _checkInvariants) = (appender, leaderEpoch, checkInvariants);
+    internal AppendRun(LogAppender appender, int leaderEpoch, Action checkInvariants)
+    {
+        _appender = appender;
+        _leaderEpoch = leaderEpoch;
+        _checkInvariants = checkInvariants;
+    }
 
     /// <param name="result">Holds once <see cref="Write"/> has returned.</param>
     /// <returns>False if the batch needs <see cref="Log.Append"/>, after this run is written.</returns>

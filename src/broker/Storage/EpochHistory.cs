@@ -49,7 +49,11 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     }
 
     /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
-    public int? EpochOf(long offset) => IndexOf(offset) is var at and >= 0 ? Starts[at].Epoch : null;
+    public int? EpochOf(long offset)
+    {
+        var at = IndexOf(offset);
+        return at >= 0 ? Starts[at].Epoch : null;
+    }
 
     private int IndexOf(long offset)
     {

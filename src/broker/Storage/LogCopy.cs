@@ -40,7 +40,8 @@ public sealed class LogCopy(Log source, Log target)
         ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, source);
         if (info.Error == ErrorCode.CorruptMessage)
             throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
-        if (source.PurgedOffset is var purged && target.MustAdoptPurgedOffset(purged))
+        var purged = source.PurgedOffset;
+        if (target.MustAdoptPurgedOffset(purged))
         {
             if (target.HasMissedTombstones(purged)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
             target.Flush();
@@ -113,7 +114,8 @@ public sealed class LogCopy(Log source, Log target)
             target.TruncateTo(Math.Min(target.LogEndOffset, own.Epoch == theirs.Epoch ? Math.Min(own.EndOffset, theirs.EndOffset) : own.EndOffset));
         }
         // The target has no leader epochs. Only very old Kafka versions wrote batches without them.
-        if (source.LogEndOffset is var end && end < target.LogEndOffset) target.TruncateTo(end);
+        var end = source.LogEndOffset;
+        if (end < target.LogEndOffset) target.TruncateTo(end);
         return target.LogEndOffset != before;
     }
 }

@@ -20,7 +20,12 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
     /// </remarks>
     public long? FirstUnstable
     {
-        get => Volatile.Read(ref _firstUnstable) is var offset and not None ? offset : null;
+        get
+        {
+            var offset = Volatile.Read(ref _firstUnstable);
+            return offset is not None ? offset : null;
+        }
+
         set => Volatile.Write(ref _firstUnstable, value is { } first ? Math.Max(first, _start) : None);
     }
 

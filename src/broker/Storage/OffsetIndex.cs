@@ -57,7 +57,8 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     /// <summary>The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.</summary>
     public int FloorPosition(int position)
     {
-        var (low, high) = (0, Count);
+        var low = 0;
+        var high = Count;
         while (low < high)
         {
             var middle = (low + high) / 2;

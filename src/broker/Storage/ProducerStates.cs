@@ -58,7 +58,8 @@ internal sealed class ProducerStates
         {
             var ongoing = _ongoing.Count > 0 ? _ongoing.First().Key : long.MaxValue;
             var unreplicated = _unreplicated.Count > 0 ? _unreplicated.First().Key : long.MaxValue;
-            return Math.Min(ongoing, unreplicated) is var first and < long.MaxValue ? first : null;
+            var first = Math.Min(ongoing, unreplicated);
+            return first < long.MaxValue ? first : null;
         }
     }
 

@@ -48,7 +48,14 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     }
 
     /// <summary>The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.</summary>
-    public (long Timestamp, long Offset) Last => Count is var count and > 0 ? At(count - 1) : (RecordBatchHeader.None, baseOffset);
+    public (long Timestamp, long Offset) Last
+    {
+        get
+        {
+            var count = Count;
+            return count > 0 ? At(count - 1) : (RecordBatchHeader.None, baseOffset);
+        }
+    }
 
     /// <summary>The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the start.</summary>
     public (long Timestamp, long Offset)? Floor(long timestamp)
@@ -62,7 +69,8 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     /// <summary>Drops the entries of <paramref name="offset"/> and above.</summary>
     public void TruncateTo(long offset)
     {
-        var (low, high) = (0, Count);
+        var low = 0;
+        var high = Count;
         while (low < high)
         {
             var middle = (low + high) / 2;

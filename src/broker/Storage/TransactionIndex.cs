@@ -32,7 +32,14 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     public bool IsDamaged => _isDamaged;
 
     /// <summary>The offset of the last marker; -1 if there is none.</summary>
-    public long LastOffset => _entries.Count is var count and > 0 ? At(count - 1).LastOffset : -1;
+    public long LastOffset
+    {
+        get
+        {
+            var count = _entries.Count;
+            return count > 0 ? At(count - 1).LastOffset : -1;
+        }
+    }
 
     /// <summary>A checksum of all entries. For a damaged index it matches no file, so that the damage is known after the next start too.</summary>
     public uint Checksum
@@ -126,7 +133,11 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 
     public void Dispose() => _entries.Dispose();
 
-    private bool IsIntact(int index, uint checksum) => _checksums is var checksums && index < checksums.Length && checksums[index] == checksum;
+    private bool IsIntact(int index, uint checksum)
+    {
+        var checksums = _checksums;
+        return index < checksums.Length && checksums[index] == checksum;
+    }
 
     private InvalidDataException Damaged() => new($"The transaction index '{_entries.Path}' is damaged.");
 

@@ -60,8 +60,15 @@ internal sealed partial class Epoll
 
     private static SafeFileHandle HandleOf(int descriptor) => new(ThrowIfFailed(descriptor), ownsHandle: true);
 
-    private static int ThrowIfFailed(int result) =>
-        result >= 0 ? result : throw new SocketException((int)SocketError.SocketError, $"epoll failed: {Marshal.GetLastPInvokeErrorMessage()}");
+    private static int ThrowIfFailed(int result)
+    {
+        if (result < 0)
+        {
+            throw new SocketException((int)SocketError.SocketError, $"epoll failed: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+
+        return result;
+    }
 
     [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
     private static partial int Create(int flags);

@@ -30,7 +30,11 @@ public sealed class TierIndex
 
     private readonly TierChunk[] _chunks;
 
-    private TierIndex(TierChunk[] chunks, ImmutableArray<AbortedTransaction> aborted) => (_chunks, Aborted) = (chunks, aborted);
+    private TierIndex(TierChunk[] chunks, ImmutableArray<AbortedTransaction> aborted)
+    {
+        _chunks = chunks;
+        Aborted = aborted;
+    }
 
     public IReadOnlyList<TierChunk> Chunks => _chunks;
 
@@ -47,7 +51,9 @@ public sealed class TierIndex
         for (var position = 0; position < slice.Length;)
         {
             var read = slice.Read(position, buffer);
-            var (used, timestamp, first) = (0, -1L, -1L);
+            var used = 0;
+            var timestamp = -1L;
+            var first = -1L;
             while (RecordBatchHeader.TryRead(buffer.AsSpan(used, read - used), out var header) == ErrorCode.None && used + header.SizeInBytes <= read)
             {
                 if (RecordBatchHeader.ComputeCrc(buffer.AsSpan(used, header.SizeInBytes)) != header.Crc)

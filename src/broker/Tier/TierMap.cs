@@ -22,7 +22,8 @@ public sealed class TierMap
 
     private TierMap(TierPart[] parts)
     {
-        (_parts, _runs) = (parts, new long[parts.Length]);
+        _parts = parts;
+        _runs = new long[parts.Length];
         for (var i = 0; i < parts.Length; i++)
         {
             _runs[i] = i > 0 && parts[i - 1].To == parts[i].From ? _runs[i - 1] : parts[i].From;

@@ -109,13 +109,16 @@ public sealed partial class TieredPartition
     /// <returns>Null if all batches are before the offset or after the end; empty if the first batch does not fit.</returns>
     private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long end, int maxBytes, bool atLeastOneBatch, out long next)
     {
-        var (from, to, first) = (-1, 0, 0);
+        var from = -1;
+        var to = 0;
+        var first = 0;
         next = offset;
         while (RecordBatchHeader.TryRead(chunk.AsSpan(to), out var header) == ErrorCode.None && header.BaseOffset < end)
         {
             if (from < 0 && header.LastOffset >= offset)
             {
-                (from, first) = (to, header.SizeInBytes);
+                from = to;
+                first = header.SizeInBytes;
             }
 
             to += header.SizeInBytes;
@@ -161,7 +164,9 @@ public sealed partial class TieredPartition
     /// <returns>The first chunk; null if it is not cached yet.</returns>
     private byte[]? FindChunks(TierObject one, TierIndex index, int from, int count)
     {
-        var (name, first, last) = (one.RecordsName(_folder), index.Chunks[from], index.Chunks[from + count - 1]);
+        var name = one.RecordsName(_folder);
+        var first = index.Chunks[from];
+        var last = index.Chunks[from + count - 1];
         var run = new Lazy<Task<byte[]>>(
             () => FetchAsync(name, first.Position, last.Position + last.Length - first.Position, _context.Cache.Stopped));
         var found = Find(from);
@@ -243,10 +248,15 @@ public sealed partial class TieredPartition
 
     /// <param name="bytes">From the chunk's position on.</param>
     /// <exception cref="InvalidDataException">The chunk is damaged.</exception>
-    private static ReadOnlySpan<byte> Checked(string name, TierChunk chunk, ReadOnlySpan<byte> bytes) =>
-        bytes.Length >= chunk.Length && Crc32C.Compute(bytes[..chunk.Length]) == chunk.Crc
-            ? bytes[..chunk.Length]
-            : throw new InvalidDataException($"The object {name} is damaged at position {chunk.Position}.");
+    private static ReadOnlySpan<byte> Checked(string name, TierChunk chunk, ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < chunk.Length || Crc32C.Compute(bytes[..chunk.Length]) != chunk.Crc)
+        {
+            throw new InvalidDataException($"The object {name} is damaged at position {chunk.Position}.");
+        }
+
+        return bytes[..chunk.Length];
+    }
 
     /// <exception cref="InvalidDataException">The index is damaged.</exception>
     private async Task<TierIndex> ReadIndexAsync(TierObject one, CancellationToken cancellation)

@@ -188,7 +188,8 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
             _failures[request] = time.GetTimestamp();
             if (!_isReported && (_warnedAt is not { } warnedAt || time.GetElapsedTime(warnedAt) > BetweenWarnings))
             {
-                (_warnedAt, _isReported) = (time.GetTimestamp(), true);
+                _warnedAt = time.GetTimestamp();
+                _isReported = true;
                 TierEvents.StoreFails(logger, reason);
             }
 

@@ -108,7 +108,9 @@ public sealed class PartitionWatcher : IFetchWaiter, IDisposable
 
     public PartitionWatcher(FetchPartitionState partition, ReadyPartitions ready, Replica replica)
     {
-        (_partition, _ready, Replica) = (partition, ready, replica);
+        _partition = partition;
+        _ready = ready;
+        Replica = replica;
         replica.Waiters.Add(this);
         replica.AppendWaiters.Add(this);
     }

@@ -82,7 +82,8 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
 
         var missing = topic.Partitions.FindAll(partition => found.Find(partition.PartitionIndex) is null);
         topic.Partitions.RemoveAll(missing.Contains);
-        (topic.Name, topic.TopicId) = (found.Name, found.Id);
+        topic.Name = found.Name;
+        topic.TopicId = found.Id;
         if (missing.Count > 0)
         {
             var absent = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topic.TopicId, Partitions = missing };

@@ -130,7 +130,8 @@ public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandl
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
                 group.ErrorMessage = "The group's topology has a topic on which this user lacks the Describe permission.";
-                (group.Topology, group.Members) = (null, []);
+                group.Topology = null;
+                group.Members = [];
             }
         }
 

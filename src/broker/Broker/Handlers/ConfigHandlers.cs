@@ -49,7 +49,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var (error, message) = Check(target);
         if (error != ErrorCode.None)
         {
-            (result.ErrorCode, result.ErrorMessage) = (error, message);
+            result.ErrorCode = error;
+            result.ErrorMessage = message;
             return result;
         }
 

@@ -131,7 +131,8 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 response.ErrorCode = NotAvailable(version);
                 break;
             case Latest:
-                (response.Offset, response.LeaderEpoch) = (end, replica.Leadership.Epoch);
+                response.Offset = end;
+                response.LeaderEpoch = replica.Leadership.Epoch;
                 break;
             case Earliest or EarliestLocal:
                 var (epochs, start) = replica.History;
@@ -145,7 +146,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 // An offset that consumers may not read yet does not exist for them yet.
                 if (found.IsFound && found.Offset < end)
                 {
-                    (response.Offset, response.Timestamp, response.LeaderEpoch) = (found.Offset, found.TimestampMs, found.LeaderEpoch);
+                    response.Offset = found.Offset;
+                    response.Timestamp = found.TimestampMs;
+                    response.LeaderEpoch = found.LeaderEpoch;
                 }
                 else if (isBehind)
                 {

@@ -55,7 +55,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             case ListOffsetsHandler.Earliest:
                 if (start < localStart)
                 {
-                    (response.Offset, response.LeaderEpoch) = (start, -1);
+                    response.Offset = start;
+                    response.LeaderEpoch = -1;
                 }
 
                 return true;
@@ -99,8 +100,10 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             {
                 if (await tier.FindByTimestampAsync(wanted, localStart, cancellationToken) is { IsFound: true } found)
                 {
-                    (response.Offset, response.Timestamp, response.LeaderEpoch, response.ErrorCode) =
-                        (found.Offset, found.TimestampMs, found.LeaderEpoch, ErrorCode.None);
+                    response.Offset = found.Offset;
+                    response.Timestamp = found.TimestampMs;
+                    response.LeaderEpoch = found.LeaderEpoch;
+                    response.ErrorCode = ErrorCode.None;
                 }
 
                 return true;

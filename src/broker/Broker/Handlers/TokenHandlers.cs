@@ -80,8 +80,10 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
             ? (null, rejection)
             : await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
         response ??= new CreateDelegationTokenResponse { ErrorCode = error };
-        (response.PrincipalType, response.PrincipalName) = (owner.Type, owner.Name);
-        (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = (requester.Type, requester.Name);
+        response.PrincipalType = owner.Type;
+        response.PrincipalName = owner.Name;
+        response.TokenRequesterPrincipalType = requester.Type;
+        response.TokenRequesterPrincipalName = requester.Name;
         if (response.ErrorCode == ErrorCode.None)
         {
             response.Hmac = tokens.HmacOf(response.TokenId);
@@ -172,7 +174,8 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
 
     private DescribeDelegationTokenResponse.DescribedDelegationToken Describe(IssuedToken token)
     {
-        var (owner, requester) = (Principal.Parse(token.Owner), Principal.Parse(token.Requester));
+        var owner = Principal.Parse(token.Owner);
+        var requester = Principal.Parse(token.Requester);
         return new()
         {
             TokenId = token.Id,

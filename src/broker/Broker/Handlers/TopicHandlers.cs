@@ -75,7 +75,9 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
                 var rejection = context.Check(Operation.DescribeConfigs, Resource.Topic(topic.Name));
                 if (rejection != ErrorCode.None)
                 {
-                    (topic.TopicConfigErrorCode, topic.NumPartitions, topic.ReplicationFactor) = (rejection, -1, -1);
+                    topic.TopicConfigErrorCode = rejection;
+                    topic.NumPartitions = -1;
+                    topic.ReplicationFactor = -1;
                     continue;
                 }
 

@@ -55,7 +55,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return failure;
         }
 
-        if (leader.TopicPartition.Topic is var topic && TopicNames.IsInternal(topic))
+        var topic = leader.TopicPartition.Topic;
+        if (TopicNames.IsInternal(topic))
         {
             return new KeyResult(ErrorCode.InvalidTopicException, $"The topic {topic} is internal: only the broker writes it.");
         }

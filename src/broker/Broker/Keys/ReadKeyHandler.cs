@@ -33,7 +33,9 @@ public sealed class ReadKeyHandler(BrokerContext broker)
         }
 
         var maxBytes = Math.Min(MaxBytes, broker.FindFetchAllowance(context) ?? MaxBytes);
-        var (response, bytes, free) = (new ReadKeyResponse(), 0L, Memory<byte>.Empty);
+        var response = new ReadKeyResponse();
+        var bytes = 0L;
+        var free = Memory<byte>.Empty;
         var result = await broker.Replicas.Keys.ReadAsync(
             leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : Add);
         broker.Replicas.Traffic.Fetched(leader.TopicPartition.Topic, result.Error == ErrorCode.None, bytes);
@@ -42,7 +44,8 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return new ReadKeyResponse { ErrorCode = result.Error, ErrorMessage = result.Message };
         }
 
-        (response.Version, response.NextVersion) = (result.Version, result.NextVersion);
+        response.Version = result.Version;
+        response.NextVersion = result.NextVersion;
         return response;
 
         bool Add(in RecordBatchHeader header, in RecordView record)

@@ -55,7 +55,8 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return Rejection(ErrorCode.InvalidConfig, problem);
         }
 
-        (request.ValidateOnly, request.SourceClusterId) = (validateOnly, source.ClusterId);
+        request.ValidateOnly = validateOnly;
+        request.SourceClusterId = source.ClusterId;
         var response = await RequestAsync(request);
         response.Topics = [.. source.Topics];
         return response;

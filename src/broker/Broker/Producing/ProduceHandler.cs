@@ -122,7 +122,12 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         if (request.Acks == 0)
         {
             // With acks=0 there is no response, so an error is reported by closing the connection. The client then refreshes its metadata.
-            return firstError == ErrorCode.None ? null : throw new CloseConnectionException($"produce with acks=0 was refused with {firstError}");
+            if (firstError != ErrorCode.None)
+            {
+                throw new CloseConnectionException($"produce with acks=0 was refused with {firstError}");
+            }
+
+            return null;
         }
 
         if (broker.Replicas.Contact.IsLost && hasLeaderElsewhere)

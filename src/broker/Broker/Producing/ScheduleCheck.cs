@@ -60,7 +60,8 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         var delivered = record;
-        var (times, dueMs) = (0, 0L);
+        var times = 0;
+        var dueMs = 0L;
         var headers = record.Headers;
         while (headers.TryRead(out var name, out var hasValue, out var value))
         {
@@ -105,7 +106,8 @@ internal sealed class ScheduleCheck : IRecordCheck
             return FindDeliveryProblem(delivered);
         }
 
-        var (bytes, limit) = ((long)record.Value.Length + record.RawHeaders.Length, Math.Max(_maxBytes, _targetMaxBytes));
+        var bytes = (long)record.Value.Length + record.RawHeaders.Length;
+        var limit = Math.Max(_maxBytes, _targetMaxBytes);
         return bytes > limit ? $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({limit}) of both topics." : null;
     }
 

@@ -17,7 +17,8 @@ internal sealed class SchemaRequirements(BrokerContext broker)
     /// <returns>Null for a topic that takes any record.</returns>
     public TopicRequirement? Of(string topic)
     {
-        var (snapshot, configs) = (_snapshot, broker.Image.Configs);
+        var snapshot = _snapshot;
+        var configs = broker.Image.Configs;
         if (!ReferenceEquals(snapshot.Configs, configs))
         {
             // Images share the same settings object until a setting changes. A race is harmless: both threads compute the same snapshot.

@@ -40,7 +40,8 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
         var chunk = BytePool.Rent(ChunkBytes);
         try
         {
-            var (chunkStart, chunkLength) = (0, 0);
+            var chunkStart = 0;
+            var chunkLength = 0;
             for (var position = 0; ;)
             {
                 if (position + RecordBatchHeader.Size > chunkStart + chunkLength)

@@ -66,7 +66,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// </returns>
     internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
     {
-        var (writtenEndOffset, endOffset) = (letters[0].First, letters[^1].Last + 1);
+        var writtenEndOffset = letters[0].First;
+        var endOffset = letters[^1].Last + 1;
         var own = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
         if (own.GetValueOrDefault(TopicSetting) is not { Length: > 0 } name)
         {
@@ -118,13 +119,15 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     {
         var allowed = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
         var limit = Math.Min(BatchBytes, allowed);
-        var (batch, bytes) = (new List<Letter>(), 0L);
+        var batch = new List<Letter>();
+        var bytes = 0L;
         foreach (var letter in letters)
         {
             if (batch.Count > 0 && bytes + letter.MaxBytes > limit)
             {
                 yield return batch;
-                (batch, bytes) = ([], 0);
+                batch = [];
+                bytes = 0;
             }
 
             batch.Add(letter);
@@ -164,15 +167,19 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var found = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
         for (var next = letter.First; next <= letter.Last;)
         {
-            var (log, from) = (source.Log, next);
+            var log = source.Log;
+            var from = next;
             // Read up to the log end, because a read that ends inside a batch returns nothing of that batch.
             using var slice = log.Read(from, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
             if (info.Error != ErrorCode.None)
             {
                 // A replica that has moved to another directory has the same records in another log.
-                next = source.Log != log || from < log.LogStartOffset
-                    ? Math.Max(from, log.LogStartOffset)
-                    : throw new InvalidDataException($"the record at offset {from} cannot be read ({info.Error})");
+                if (source.Log == log && from >= log.LogStartOffset)
+                {
+                    throw new InvalidDataException($"the record at offset {from} cannot be read ({info.Error})");
+                }
+
+                next = Math.Max(from, log.LogStartOffset);
                 continue;
             }
 

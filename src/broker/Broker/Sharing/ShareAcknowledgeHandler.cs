@@ -17,7 +17,8 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
             return new ShareAcknowledgeResponse { ErrorCode = wrong.Error, ErrorMessage = wrong.Message };
         }
 
-        var (group, member) = (request.GroupId!, request.MemberId!);
+        var group = request.GroupId!;
+        var member = request.MemberId!;
         var error = sessions.Continue(
             group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session, out var isLast);
         if (error != ErrorCode.None)

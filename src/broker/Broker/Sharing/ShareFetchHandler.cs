@@ -25,7 +25,8 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             return new ShareFetchResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message };
         }
 
-        var (group, member) = (request.GroupId!, request.MemberId!);
+        var group = request.GroupId!;
+        var member = request.MemberId!;
         var named = request.Topics
             .SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex)))
             .ToList();

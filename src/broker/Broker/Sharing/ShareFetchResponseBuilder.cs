@@ -27,14 +27,16 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
     public void Failed(SharePartitionId id, ShareRequests.Outcome outcome)
     {
         var data = PartitionOf(id);
-        (data.ErrorCode, data.ErrorMessage) = (outcome.Error, outcome.Message);
+        data.ErrorCode = outcome.Error;
+        data.ErrorMessage = outcome.Message;
         NameLeader(id, data, outcome.Error);
     }
 
     public void Acknowledged(SharePartitionId id, ShareRequests.Outcome outcome)
     {
         var data = PartitionOf(id);
-        (data.AcknowledgeErrorCode, data.AcknowledgeErrorMessage) = (outcome.Error, outcome.Message);
+        data.AcknowledgeErrorCode = outcome.Error;
+        data.AcknowledgeErrorMessage = outcome.Message;
         NameLeader(id, data, outcome.Error);
     }
 

@@ -89,8 +89,10 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         }
 
         var summary = response.Results[0].Partitions[0];
-        (partition.ErrorCode, partition.ErrorMessage) = (summary.ErrorCode, summary.ErrorMessage);
-        (partition.StartOffset, partition.LeaderEpoch) = (summary.StartOffset, summary.LeaderEpoch);
+        partition.ErrorCode = summary.ErrorCode;
+        partition.ErrorMessage = summary.ErrorMessage;
+        partition.StartOffset = summary.StartOffset;
+        partition.LeaderEpoch = summary.LeaderEpoch;
         var end = summary.StartOffset >= 0 && summary.DeliveryCompleteCount >= 0 ? await EndOffsetAsync(id) : Unknown;
         if (end >= 0)
         {

@@ -192,7 +192,8 @@ public sealed class SharePartition
 
         foreach (var acknowledgement in acknowledgements.Where(acknowledgement => acknowledgement.Last >= StartOffset))
         {
-            var (first, types) = (acknowledgement.First, acknowledgement.Types);
+            var first = acknowledgement.First;
+            var types = acknowledgement.Types;
             _flight.Change(Math.Max(first, StartOffset), acknowledgement.Last, (range, put) =>
             {
                 if (types.Count == 1)
@@ -241,7 +242,8 @@ public sealed class SharePartition
         if (logStartOffset > StartOffset)
         {
             _flight.DropBelow(logStartOffset);
-            (StartOffset, _hasChanges) = (logStartOffset, true);
+            StartOffset = logStartOffset;
+            _hasChanges = true;
             TrimWindow();
         }
     }

@@ -115,7 +115,8 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             lock (_gate)
             {
                 // Swap before the changes are taken: later changes belong to the next write.
-                (written, _next) = (_next, null);
+                written = _next;
+                _next = null;
                 if (written is null)
                 {
                     _isWriting = false;

@@ -39,7 +39,12 @@ internal sealed partial class SharedPartition : IDisposable
         ShareStates states,
         DeadLetters deadLetters)
     {
-        (Id, Replica, LeaderEpoch, _broker, _settings, _deadLetters) = (id, replica, leaderEpoch, broker, settings, deadLetters);
+        Id = id;
+        Replica = replica;
+        LeaderEpoch = leaderEpoch;
+        _broker = broker;
+        _settings = settings;
+        _deadLetters = deadLetters;
         _timer = broker.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _writer = new ShareStateWriter(this, states, broker.Time, TakeChangesAsync);
         _ = Task.Run(LoadAsync);

@@ -15,7 +15,10 @@ public sealed class SharedPartitions
 
     public SharedPartitions(BrokerContext broker, ShareStates states, DeadLetters deadLetters)
     {
-        (_broker, _states, _deadLetters, _settings) = (broker, states, deadLetters, new ShareGroupSettings(broker.Settings));
+        _broker = broker;
+        _states = states;
+        _deadLetters = deadLetters;
+        _settings = new ShareGroupSettings(broker.Settings);
         broker.Replicas.Directory.LeadershipChanged += replica =>
             ForgetWhere(partition => partition.Replica.TopicPartition == replica.TopicPartition && !partition.IsLeading);
     }

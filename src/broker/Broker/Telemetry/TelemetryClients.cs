@@ -38,7 +38,8 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     {
         get
         {
-            var (known, configs) = (_snapshot, broker.Image.Configs);
+            var known = _snapshot;
+            var configs = broker.Image.Configs;
             if (!ReferenceEquals(known.Configs, configs))
             {
                 _snapshot = known = new Snapshot(
@@ -54,7 +55,8 @@ public sealed partial class TelemetryClients(BrokerContext broker)
 
     internal Client Of(RequestContext context, Guid instanceId)
     {
-        var (connection, subscriptions) = (context.Connection, Subscriptions);
+        var connection = context.Connection;
+        var subscriptions = Subscriptions;
         if (_clients.TryGetValue(connection, out var known) && known.InstanceId == instanceId && known.Subscriptions.SequenceEqual(subscriptions))
         {
             return known;

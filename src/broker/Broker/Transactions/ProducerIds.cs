@@ -43,7 +43,8 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
                 return ErrorCode.CoordinatorLoadInProgress;
             }
 
-            (_next, _end) = (block.ProducerIdStart, block.ProducerIdStart + block.ProducerIdLen);
+            _next = block.ProducerIdStart;
+            _end = block.ProducerIdStart + block.ProducerIdLen;
             return ErrorCode.None;
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))

@@ -266,7 +266,8 @@ public sealed class GroupCoordinator : ICoordinator
         if (error == ErrorCode.None)
         {
             var marker = new EndTransactionMarker(end.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort, end.CoordinatorEpoch);
-            (step.Effects.Producer, step.Effects.Marker) = (producer, marker);
+            step.Effects.Producer = producer;
+            step.Effects.Marker = marker;
             ReplayMarker(producer, marker, step.WallTime);
         }
 

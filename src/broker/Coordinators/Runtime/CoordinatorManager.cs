@@ -24,7 +24,9 @@ public sealed class CoordinatorManager : ReceiveActor
 
     public CoordinatorManager(CoordinatorActor.Kind kind, ReplicaDirectory replicas, CoordinatorDirectory directory)
     {
-        (_kind, _replicas, _directory) = (kind, replicas, directory);
+        _kind = kind;
+        _replicas = replicas;
+        _directory = directory;
         var self = Self;
         _onLeadershipChanged = replica =>
         {

@@ -124,7 +124,8 @@ public sealed class ShareCoordinator : ICoordinator
         var (error, message) = ShareResponses.CheckPartition(id);
         if (error == ErrorCode.None && current?.StateEpoch > request.StateEpoch)
         {
-            (error, message) = (ErrorCode.FencedStateEpoch, $"The state has epoch {current.StateEpoch}, which is later than {request.StateEpoch}.");
+            error = ErrorCode.FencedStateEpoch;
+            message = $"The state has epoch {current.StateEpoch}, which is later than {request.StateEpoch}.";
         }
         else if (error == ErrorCode.None && current is { StartOffset: >= 0 } && current.StateEpoch == request.StateEpoch)
         {

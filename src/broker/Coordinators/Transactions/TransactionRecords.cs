@@ -46,7 +46,8 @@ internal static class TransactionRecords
     /// <returns>False for a record of another kind, or one that cannot be read.</returns>
     public static bool TryRead(byte[] key, byte[]? value, out string id, out Transaction? transaction)
     {
-        (id, transaction) = ("", null);
+        id = "";
+        transaction = null;
         if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != TransactionLogKey.ApiKey
             || !TransactionLogKey.TryRead(keyBody, 0, out var read))
         {

@@ -26,9 +26,12 @@ public sealed class AkkaLogger : ReceiveActor
 
     public AkkaLogger()
     {
-        _logs = Context.System.Settings.Setup.Get<NodeLogsSetup>() is { HasValue: true } setup
-            ? setup.Value.Logs
-            : throw new InvalidOperationException("The actor system was made without the node's logs.");
+        if (Context.System.Settings.Setup.Get<NodeLogsSetup>() is not { HasValue: true } setup)
+        {
+            throw new InvalidOperationException("The actor system was made without the node's logs.");
+        }
+
+        _logs = setup.Value.Logs;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
         Receive<LogEvent>(Write);
     }

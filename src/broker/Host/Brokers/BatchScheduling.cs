@@ -32,7 +32,8 @@ internal static partial class BatchScheduling
             hasChanged = false;
             foreach (var path in Directory.EnumerateDirectories(OwnThreads))
             {
-                var (thread, priority) = (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture), 0);
+                var thread = int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture);
+                var priority = 0;
                 hasChanged |= GetPolicy(thread) == Usual && SetPolicy(thread, Batch, in priority) == 0;
             }
         }

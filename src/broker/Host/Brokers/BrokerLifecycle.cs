@@ -63,8 +63,15 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         ILogger logger,
         Action<string> failed)
     {
-        (_brokerId, _controller, _metadata, _time, _logger, _failed) = (brokerId, controller, metadata, time, logger, failed);
-        (_offlineDirectories, _cordonedDirectories, _reportTimeout) = (offlineDirectories, cordonedDirectories, tellWithin);
+        _brokerId = brokerId;
+        _controller = controller;
+        _metadata = metadata;
+        _time = time;
+        _logger = logger;
+        _failed = failed;
+        _offlineDirectories = offlineDirectories;
+        _cordonedDirectories = cordonedDirectories;
+        _reportTimeout = tellWithin;
         metadata.Observe(_ => _changes.Writer.TryWrite(true));
     }
 
@@ -208,9 +215,10 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             return;
         }
 
-        var (offline, cordoned) = (_offlineDirectories(), _cordonedDirectories(image));
-        if (NextReportTimeout([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]) is var left
-            && left <= TimeSpan.Zero)
+        var offline = _offlineDirectories();
+        var cordoned = _cordonedDirectories(image);
+        var left = NextReportTimeout([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]);
+        if (left <= TimeSpan.Zero)
         {
             return;
         }

@@ -23,9 +23,12 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
             throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: {reason}");
         }
 
-        return TopicNames.IsInternal(topic)
-            ? throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.")
-            : new AuditSettings(topic, events);
+        if (TopicNames.IsInternal(topic))
+        {
+            throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.");
+        }
+
+        return new AuditSettings(topic, events);
     }
 
     private static AuditedKinds KindOf(string name) => name switch

@@ -120,13 +120,22 @@ public sealed record CommandLine(
             return (argument, "");
         }
 
-        return ++position < arguments.Count
-            ? (argument, arguments[position])
-            : throw new StartupException($"The option {argument} needs a value. Try: milena --help");
+        if (++position >= arguments.Count)
+        {
+            throw new StartupException($"The option {argument} needs a value. Try: milena --help");
+        }
+
+        return (argument, arguments[position]);
     }
 
-    private static KeyValuePair<string, string> Assignment(string text) =>
-        text.IndexOf('=') is var equals and > 0
-            ? new(text[..equals].Trim(), text[(equals + 1)..].Trim())
-            : throw new StartupException($"--set takes KEY=VALUE, not '{text}'.");
+    private static KeyValuePair<string, string> Assignment(string text)
+    {
+        var equals = text.IndexOf('=');
+        if (equals <= 0)
+        {
+            throw new StartupException($"--set takes KEY=VALUE, not '{text}'.");
+        }
+
+        return new(text[..equals].Trim(), text[(equals + 1)..].Trim());
+    }
 }

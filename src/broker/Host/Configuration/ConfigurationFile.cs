@@ -52,9 +52,12 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
                 : isMarked ? $"{path} has a byte order mark and invalid bytes (line {line}), which are read as U+FFFD. Save it as UTF-8."
                 : $"{path} is not in UTF-8 (line {line}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
             text = line is null || isMarked ? text : Encoding.Latin1.GetString(bytes);
-            return !text.Contains('\0', StringComparison.Ordinal)
-                ? text
-                : throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
+            if (text.Contains('\0', StringComparison.Ordinal))
+            {
+                throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
+            }
+
+            return text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -49,7 +49,13 @@ public static class DurabilitySettings
         kafka[FlushMessages] = "1";
     }
 
-    private static TopicPartition PartitionOf(string name) => TopicPartition.TryParse(name, out var partition)
-        ? partition
-        : throw new StartupException($"'{name}' is no value for {AcceptLoss}: it takes partitions such as orders-0, with commas in between.");
+    private static TopicPartition PartitionOf(string name)
+    {
+        if (!TopicPartition.TryParse(name, out var partition))
+        {
+            throw new StartupException($"'{name}' is no value for {AcceptLoss}: it takes partitions such as orders-0, with commas in between.");
+        }
+
+        return partition;
+    }
 }

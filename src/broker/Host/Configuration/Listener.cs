@@ -62,9 +62,12 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
             throw new StartupException($"advertised.listeners names {unknown}, but listeners does not.");
         }
 
-        return listeners.Count > 0
-            ? listeners
-            : throw new StartupException("listeners has none for clients, and a node needs one, such as PLAINTEXT://127.0.0.1:9092.");
+        if (listeners.Count <= 0)
+        {
+            throw new StartupException("listeners has none for clients, and a node needs one, such as PLAINTEXT://127.0.0.1:9092.");
+        }
+
+        return listeners;
     }
 
     private static List<(string Name, HostPort Address)> Split(string text, string setting, HashSet<string> controllers)
@@ -74,9 +77,12 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
             : throw new StartupException($"'{item}' is no value for {setting}: it takes NAME://HOST:PORT."))
                 .Where(entry => !controllers.Contains(entry.Name))
                 .ToList();
-        return named.CountBy(entry => entry.Name).FirstOrDefault(pair => pair.Value > 1).Key is { } twice
-            ? throw new StartupException($"{setting} has the listener {twice} twice: every listener needs a name of its own.")
-            : named;
+        if (named.CountBy(entry => entry.Name).FirstOrDefault(pair => pair.Value > 1).Key is { } twice)
+        {
+            throw new StartupException($"{setting} has the listener {twice} twice: every listener needs a name of its own.");
+        }
+
+        return named;
     }
 
     /// <summary>Parses the protocol map. If a name appears twice, the last entry counts, as in Kafka.</summary>

@@ -20,9 +20,15 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
     }
 
     /// <summary>Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the REST proxy.</summary>
-    private static string CheckId(string id) => id.Length <= 255 && id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '=')
-        ? id
-        : throw new StartupException($"'{id}' is no value for {NodeKeys.ClusterId}: it takes up to 255 letters, digits, '-', '_' and '='.");
+    private static string CheckId(string id)
+    {
+        if (id.Length > 255 || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '='))
+        {
+            throw new StartupException($"'{id}' is no value for {NodeKeys.ClusterId}: it takes up to 255 letters, digits, '-', '_' and '='.");
+        }
+
+        return id;
+    }
 
     private static IReadOnlyDictionary<string, short>? FeaturesOf(string? release, string? features)
     {

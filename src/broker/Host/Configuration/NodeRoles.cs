@@ -23,6 +23,11 @@ internal static class NodeRoles
             throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {choice}{Hints.For(unknown, known)}");
         }
 
-        return roles.Count > 0 ? roles : throw new StartupException($"{NodeKeys.Roles} is empty. {choice}");
+        if (roles.Count <= 0)
+        {
+            throw new StartupException($"{NodeKeys.Roles} is empty. {choice}");
+        }
+
+        return roles;
     }
 }

@@ -15,7 +15,12 @@ public static partial class SettingValues
             return @default;
         }
 
-        return bool.TryParse(text, out var value) ? value : throw new StartupException($"'{text}' is no value for {key}: it takes true or false.");
+        if (!bool.TryParse(text, out var value))
+        {
+            throw new StartupException($"'{text}' is no value for {key}: it takes true or false.");
+        }
+
+        return value;
     }
 
     public static long Number(this IReadOnlyDictionary<string, string> settings, string key, long @default, long min, long max)
@@ -25,18 +30,24 @@ public static partial class SettingValues
             return @default;
         }
 
-        return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
-            ? number
-            : throw new StartupException($"'{text}' is no value for {key}: it takes a whole number from {min} to {max}.");
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        {
+            throw new StartupException($"'{text}' is no value for {key}: it takes a whole number from {min} to {max}.");
+        }
+
+        return number;
     }
 
     public static HashSet<Principal> Users(this IReadOnlyDictionary<string, string> settings, string key)
     {
         var users = BetweenUsers().Split(settings.GetValueOrDefault(key, "")).Select(user => user.Trim())
             .Where(user => user.Length > 0).Select(Principal.Parse).ToHashSet(Principal.ByName);
-        return users.FirstOrDefault(user => user != Principal.User(user.Name)) is { } other
-            ? throw new StartupException($"{key} takes users such as User:{other.Name}, with semicolons between them.")
-            : users;
+        if (users.FirstOrDefault(user => user != Principal.User(user.Name)) is { } other)
+        {
+            throw new StartupException($"{key} takes users such as User:{other.Name}, with semicolons between them.");
+        }
+
+        return users;
     }
 
     /// <summary>The full paths that a list with commas names.</summary>

@@ -89,9 +89,12 @@ internal static class TierSettings
             KeyId = Given(own, KeyId),
             Secret = Given(own, Secret),
         };
-        return settings.KeyId is null == settings.Secret is null
-            ? () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, AmazonsCredentials))
-            : throw new StartupException($"{KeyId} and {Secret} need each other: one of them is not set.");
+        if (settings.KeyId is null != settings.Secret is null)
+        {
+            throw new StartupException($"{KeyId} and {Secret} need each other: one of them is not set.");
+        }
+
+        return () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, AmazonsCredentials));
     }
 
     private static Func<Bucket> ReadAzure(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
@@ -105,7 +108,12 @@ internal static class TierSettings
             Key = Given(own, AccountKey),
             SasToken = Given(own, SasToken),
         };
-        return settings.FindProblem(AzureNames) is { } problem ? throw new StartupException(problem) : () => new AzureBucket(settings, AzureNames);
+        if (settings.FindProblem(AzureNames) is { } problem)
+        {
+            throw new StartupException(problem);
+        }
+
+        return () => new AzureBucket(settings, AzureNames);
     }
 
     private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)

@@ -14,8 +14,13 @@ public sealed class DataDirectories : IDisposable
 
     private readonly bool _ownsMetadata;
 
-    private DataDirectories(LogDirectories logs, LogDirectory metadata, bool ownsMetadata, LogEnvironment environment) =>
-        (Logs, Metadata, _ownsMetadata, Environment) = (logs, metadata, ownsMetadata, environment);
+    private DataDirectories(LogDirectories logs, LogDirectory metadata, bool ownsMetadata, LogEnvironment environment)
+    {
+        Logs = logs;
+        Metadata = metadata;
+        _ownsMetadata = ownsMetadata;
+        Environment = environment;
+    }
 
     public LogDirectories Logs { get; }
 
@@ -139,8 +144,15 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    private static LogDirectory Take(string path, string clusterId, int nodeId, LogEnvironment environment) =>
-        LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem) ? directory! : throw Rejection(problem);
+    private static LogDirectory Take(string path, string clusterId, int nodeId, LogEnvironment environment)
+    {
+        if (!LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
+        {
+            throw Rejection(problem);
+        }
+
+        return directory!;
+    }
 
     /// <returns>What is wrong with the disk of a directory that is left out; null where nothing is.</returns>
     private static string? Add(LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
@@ -151,7 +163,12 @@ public sealed class DataDirectories : IDisposable
             return null;
         }
 
-        return logs.IsOffline(path) ? problem : throw Rejection(problem);
+        if (!logs.IsOffline(path))
+        {
+            throw Rejection(problem);
+        }
+
+        return problem;
     }
 
     private static StartupException Rejection(string problem, Exception? cause = null) =>

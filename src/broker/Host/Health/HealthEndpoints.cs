@@ -18,7 +18,11 @@ public sealed class HealthEndpoints : IAsyncDisposable
     private readonly HealthPaths _paths;
     private readonly HttpHost _host;
 
-    private HealthEndpoints(HealthPaths paths, HttpHost host) => (_paths, _host) = (paths, host);
+    private HealthEndpoints(HealthPaths paths, HttpHost host)
+    {
+        _paths = paths;
+        _host = host;
+    }
 
     /// <summary>The node that runs now; null while none does.</summary>
     public NodeHealth? Node

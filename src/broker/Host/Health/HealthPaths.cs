@@ -90,7 +90,8 @@ internal sealed class HealthPaths
         }
 
         var page = await metrics.WriteAsync(context.RequestAborted);
-        (context.Response.ContentType, context.Response.ContentLength) = (MetricsText.MediaType, page.Length);
+        context.Response.ContentType = MetricsText.MediaType;
+        context.Response.ContentLength = page.Length;
         await context.Response.Body.WriteAsync(page, context.RequestAborted);
     }
 
@@ -171,7 +172,8 @@ internal sealed class HealthPaths
 
     private static Task EndAsync(HttpContext context, int status)
     {
-        (context.Response.StatusCode, context.Response.ContentLength) = (status, 0);
+        context.Response.StatusCode = status;
+        context.Response.ContentLength = 0;
         return Task.CompletedTask;
     }
 }

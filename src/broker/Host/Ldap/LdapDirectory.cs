@@ -28,7 +28,9 @@ internal sealed partial class LdapDirectory : IPasswords
     public LdapDirectory(LdapSettings settings, TimeProvider time, ILogger log)
     {
         LdapSession.RequireLibrary();
-        (_settings, _time, _log) = (settings, time, log);
+        _settings = settings;
+        _time = time;
+        _log = log;
         Groups = settings.ReadsGroups ? new LdapGroups(settings, time, log) : null;
         foreach (var server in settings.Servers.Where(server => server.Tls is null))
         {

@@ -17,8 +17,13 @@ internal sealed class LdapSession
     private readonly LdapServer _server;
     private readonly Action _responded;
 
-    private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action responded) =>
-        (_connection, _settings, _server, _responded) = (connection, settings, server, responded);
+    private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action responded)
+    {
+        _connection = connection;
+        _settings = settings;
+        _server = server;
+        _responded = responded;
+    }
 
     /// <exception cref="StartupException">The system lacks the native library.</exception>
     public static void RequireLibrary()
@@ -111,7 +116,8 @@ internal sealed class LdapSession
         try
         {
             using var connection = Prepare(port);
-            (connection.AuthType, connection.Timeout) = (settings.User.Length > 0 ? AuthType.Basic : AuthType.Anonymous, settings.ReadTimeout * 2);
+            connection.AuthType = settings.User.Length > 0 ? AuthType.Basic : AuthType.Anonymous;
+            connection.Timeout = settings.ReadTimeout * 2;
             connection.SessionOptions.ProtocolVersion = 3;
             // A referral could send the node's login to any host.
             connection.SessionOptions.ReferralChasing = ReferralChasingOptions.None;

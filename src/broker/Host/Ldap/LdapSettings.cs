@@ -128,9 +128,12 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
             var pattern = text.Length == 0
                 ? null
                 : new Regex($@"\A(?:{text})\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
-            return pattern?.GetGroupNumbers() is [_]
-                ? throw new StartupException($"{name} needs brackets around the name, as in uid=([^,]+),ou=users,.*")
-                : pattern;
+            if (pattern?.GetGroupNumbers() is [_])
+            {
+                throw new StartupException($"{name} needs brackets around the name, as in uid=([^,]+),ou=users,.*");
+            }
+
+            return pattern;
         }
         catch (ArgumentException e)
         {

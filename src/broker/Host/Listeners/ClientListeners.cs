@@ -51,8 +51,14 @@ internal sealed class ClientListeners : IAsyncDisposable
         NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
         LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
     {
-        (_configuration, _dispatcher, _configs, _metadata) = (configuration, dispatcher, configs, metadata);
-        (_logins, _time, _logs, _log) = (logins, time, logs, logs.CreateLogger(NodeLog.Category));
+        _configuration = configuration;
+        _dispatcher = dispatcher;
+        _configs = configs;
+        _metadata = metadata;
+        _logins = logins;
+        _time = time;
+        _logs = logs;
+        _log = logs.CreateLogger(NodeLog.Category);
         _settings = SettingsOf(configuration, audit);
         _quota = new ConnectionQuota(time, quotas.TryConnect);
         _budget = new ByteBudget(_settings.MaxInFlightBytes);
@@ -151,7 +157,9 @@ internal sealed class ClientListeners : IAsyncDisposable
     {
         try
         {
-            var (wanted, running, own) = (_wanted.In(image), _running, _wanted.Fixed);
+            var wanted = _wanted.In(image);
+            var running = _running;
+            var own = _wanted.Fixed;
             if (!wanted.Contains(own))
             {
                 return $"Brokers and this node's services use the listener {own.Name}://{own.Bind} ({own.Protocol}, advertised as {own.Advertised}). "

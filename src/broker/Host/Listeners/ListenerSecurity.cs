@@ -113,7 +113,8 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
             _inForce[listener.Name] = Fingerprint(find);
         }
 
-        if (tls.Certificates.Identity!.TargetCertificate is var own && own.NotAfter < time.GetUtcNow().LocalDateTime)
+        var own = tls.Certificates.Identity!.TargetCertificate;
+        if (own.NotAfter < time.GetUtcNow().LocalDateTime)
         {
             NodeLog.CertificateExpired(log, listener.Name, own.Subject, own.NotAfter.ToUniversalTime());
         }

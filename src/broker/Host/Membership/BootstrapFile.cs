@@ -34,13 +34,12 @@ internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int Nod
         var values = Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => line.Split('=', 2)).Where(pair => pair.Length == 2).DistinctBy(pair => pair[0])
             .ToDictionary(pair => pair[0], pair => pair[1]);
-        return Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId)
-            && values.TryGetValue("cluster.id", out var clusterId)
-            && int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId)
-            && values.TryGetValue("first.voters", out var voters)
-            && VoterList.TryDecode(Convert.FromHexString(voters)) is { } firstVoters
-            ? new BootstrapFile(directoryId, clusterId, nodeId, firstVoters)
-            : throw new InvalidDataException($"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
+        if (!Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId) || !values.TryGetValue("cluster.id", out var clusterId) || !int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId) || !values.TryGetValue("first.voters", out var voters) || VoterList.TryDecode(Convert.FromHexString(voters)) is not { } firstVoters)
+        {
+            throw new InvalidDataException($"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
+        }
+
+        return new BootstrapFile(directoryId, clusterId, nodeId, firstVoters);
     }
 
     public void Write(IDisk disk, string directory)

@@ -29,8 +29,12 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
         _membership = new Membership(id, clusterId, directoryId, firstVoters, "");
 
     /// <param name="wouldVote">Whether the quorum's leader may make this node a voter automatically.</param>
-    public void Knows(Func<QuorumStatus> status, Func<bool> wouldVote, ControllerClient controller) =>
-        (_status, _wouldVote, _controller) = (status, wouldVote, controller);
+    public void Knows(Func<QuorumStatus> status, Func<bool> wouldVote, ControllerClient controller)
+    {
+        _status = status;
+        _wouldVote = wouldVote;
+        _controller = controller;
+    }
 
     /// <summary>Asks this node's controller for the id of another node.</summary>
     public async Task<NodeIdResponse> AllocateIdAsync(Guid directoryId)

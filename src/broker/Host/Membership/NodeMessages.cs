@@ -99,9 +99,12 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
             NodeIdResponseManifest => new NodeIdResponse(reader.ReadInt32()),
             _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
         };
-        return reader.Failed || message is null
-            ? throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.")
-            : message;
+        if (reader.Failed || message is null)
+        {
+            throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
+        }
+
+        return message;
     }
 
     private static void Write(ref ProtocolWriter writer, HandshakeResponse response)
@@ -125,7 +128,9 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
 
     private static HandshakeResponse? Read(ref ProtocolReader reader)
     {
-        var (nodeId, directoryId, clusterId) = (reader.ReadInt32(), reader.ReadUuid(), reader.ReadString(compact: false));
+        var nodeId = reader.ReadInt32();
+        var directoryId = reader.ReadUuid();
+        var clusterId = reader.ReadString(compact: false);
         var quorum = new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
         var flags = reader.ReadInt8();
         var leaderId = reader.ReadInt32();

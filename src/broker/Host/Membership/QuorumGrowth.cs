@@ -110,7 +110,9 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 
     public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, VoterEligibility own, TimeSpan requestTimeout)
     {
-        (_quorum, _metadata, _clusterId) = (quorum, metadata, clusterId);
+        _quorum = quorum;
+        _metadata = metadata;
+        _clusterId = clusterId;
         _requestTimeout = requestTimeout;
         Receive<Check>(_ =>
         {
@@ -148,7 +150,8 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
 
         var status = _quorum.Status;
-        var (observers, replacements) = (QuorumGrowth.Observers(status), QuorumGrowth.Replacements(status));
+        var observers = QuorumGrowth.Observers(status);
+        var replacements = QuorumGrowth.Replacements(status);
         if (observers.Count + replacements.Count > 0)
         {
             _isBusy = true;

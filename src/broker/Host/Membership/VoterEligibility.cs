@@ -21,7 +21,8 @@ internal sealed class VoterEligibility
     /// <param name="directory">The directory of the metadata log.</param>
     public VoterEligibility(IDisk disk, string directory, StaticSettings settings)
     {
-        (_disk, _path) = (disk, Path.Combine(directory, FileName));
+        _disk = disk;
+        _path = Path.Combine(directory, FileName);
         _isWanted = settings.FindSet("controller.quorum.auto.join.enable") is not { } set || bool.Parse(set);
         _hasVoted = disk.FileExists(_path);
     }

@@ -80,7 +80,8 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             }
 
             Sweep();
-            (pushes, dropped) = ([.. _pushes.Values], _dropped);
+            pushes = [.. _pushes.Values];
+            dropped = _dropped;
         }
 
         text.Gauge("milena_client_metrics_clients", "Clients whose pushed metrics this node shows.").Add(pushes.Count);
@@ -121,7 +122,8 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
                 }
             }
 
-            (_series, _dropped) = (_series + kept.Count, _dropped + count - kept.Count);
+            _series = _series + kept.Count;
+            _dropped = _dropped + count - kept.Count;
             if (kept.Count > 0)
             {
                 _pushes[instanceId] = new Push(kept, time.GetTimestamp(), lifetime);

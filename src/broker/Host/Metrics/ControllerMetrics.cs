@@ -12,7 +12,8 @@ internal sealed class ControllerMetrics(MetadataStore metadata, ReplicatedMetada
 {
     public void Write(MetricsText text)
     {
-        var (image, status) = (metadata.Current, quorum.Status);
+        var image = metadata.Current;
+        var status = quorum.Status;
         var partitions = image.TopicsByName.Values.SelectMany(topic => topic.Partitions).ToList();
         text.Gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 on the node that decides for the cluster.")
             .Add(status.Role == QuorumRole.Leader ? 1 : 0);

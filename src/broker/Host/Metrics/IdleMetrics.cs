@@ -41,7 +41,8 @@ internal sealed class IdleMetrics : IMetricsSource
             var now = Now;
             if (_time.GetElapsedTime(_atWindow.At, now.At) >= Window)
             {
-                (_atWindowBefore, _atWindow) = (_atWindow, now);
+                _atWindowBefore = _atWindow;
+                _atWindow = now;
             }
 
             var available = _time.GetElapsedTime(_atWindowBefore.At, now.At) * Environment.ProcessorCount;

@@ -52,7 +52,8 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
             {
                 var help = instrument.Description ?? instrument.Name;
                 var kind = instrument.GetType().GetGenericTypeDefinition();
-                var (isHistogram, rises) = (kind == typeof(Histogram<>), kind == typeof(Counter<>) || kind == typeof(ObservableCounter<>));
+                var isHistogram = kind == typeof(Histogram<>);
+                var rises = kind == typeof(Counter<>) || kind == typeof(ObservableCounter<>);
                 _ = isHistogram ? text.Summary(name, help) : rises ? text.Counter(name, help) : text.Gauge(name, help);
                 foreach (var (tags, sum, count) in values.Values)
                 {

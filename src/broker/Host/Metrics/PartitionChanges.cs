@@ -13,7 +13,8 @@ internal sealed class PartitionChanges
 
     public PartitionChanges(int brokerId, MetadataStore metadata)
     {
-        (_brokerId, _before) = (brokerId, metadata.Current);
+        _brokerId = brokerId;
+        _before = metadata.Current;
         metadata.Observe(Count);
     }
 

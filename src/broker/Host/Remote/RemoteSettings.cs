@@ -95,11 +95,15 @@ public sealed class RemoteSettings
     }
 
     /// <summary>Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.</summary>
-    private static HostPort ParseBroker(string text) =>
-        HostPort.Parse(text.Split("://")[^1], "--bootstrap-server") is { Port: > 0 } broker
-        && Uri.CheckHostName(broker.Host) != UriHostNameType.Unknown
-            ? broker
-            : throw new StartupException($"'{text}' is no value for --bootstrap-server: it takes HOST:PORT.");
+    private static HostPort ParseBroker(string text)
+    {
+        if (HostPort.Parse(text.Split("://")[^1], "--bootstrap-server") is not { Port: > 0 } broker || Uri.CheckHostName(broker.Host) == UriHostNameType.Unknown)
+        {
+            throw new StartupException($"'{text}' is no value for --bootstrap-server: it takes HOST:PORT.");
+        }
+
+        return broker;
+    }
 
     /// <summary>A worker's file is easily taken for a client's, and the node would then join the default group.</summary>
     private static string? Check(string key) => key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic"
@@ -147,9 +151,13 @@ public sealed class RemoteSettings
     private string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
     /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
-    private Uri ParseUrl(string key) =>
-        Find(key) is { } text && !text.Contains(',', StringComparison.Ordinal)
-        && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
-            ? url
-            : throw new FormatException($"{key} must be one URL with http or https and without a user.");
+    private Uri ParseUrl(string key)
+    {
+        if (Find(key) is not { } text || text.Contains(',', StringComparison.Ordinal) || !Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+        {
+            throw new FormatException($"{key} must be one URL with http or https and without a user.");
+        }
+
+        return url;
+    }
 }

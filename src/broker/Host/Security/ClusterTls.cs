@@ -17,7 +17,11 @@ internal sealed class ClusterTls
     private readonly CertificateStores _stores;
     private readonly ILogger _log;
 
-    private ClusterTls(CertificateStores stores, ILogger log) => (_stores, _log) = (stores, log);
+    private ClusterTls(CertificateStores stores, ILogger log)
+    {
+        _stores = stores;
+        _log = log;
+    }
 
     /// <returns>Null where nodes talk to each other in clear text.</returns>
     /// <exception cref="StartupException">The certificates are missing, or cannot be used.</exception>
@@ -35,11 +39,14 @@ internal sealed class ClusterTls
         try
         {
             var stores = new CertificateStores(TlsOptions.From(Find), time, change => NodeLog.ClusterTls(log, change));
-            return stores.Current is { Identity: not null, Trusted: not null }
-                ? new ClusterTls(stores, log)
-                : throw new FormatException(
+            if (stores.Current is not { Identity: not null, Trusted: not null })
+            {
+                throw new FormatException(
                     "ssl.keystore.location must name this node's key and certificate, "
                         + "and ssl.truststore.location the certificates that the others' come from.");
+            }
+
+            return new ClusterTls(stores, log);
         }
         catch (FormatException e)
         {

@@ -138,7 +138,8 @@ internal sealed class HttpLogins(
 
     private static bool TryRead(string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
     {
-        (user, password) = (null, null);
+        user = null;
+        password = null;
         var bytes = new byte[value.Length];
         if (!Convert.TryFromBase64String(value, bytes, out var length))
         {
@@ -171,7 +172,8 @@ internal sealed class HttpLogins(
             }
 
             NodeLog.HttpLoginFailed(log, Protocol.Name, host, reason, _failures);
-            (_reportedAt, _failures) = (time.GetTimestamp(), 0);
+            _reportedAt = time.GetTimestamp();
+            _failures = 0;
         }
     }
 }

@@ -77,11 +77,17 @@ internal sealed class LoginMechanisms(
     /// <summary>For clients that show their password with each request, as those of PLAIN do with each connection.</summary>
     /// <param name="find">A setting for PLAIN.</param>
     /// <exception cref="FormatException">No user could log in.</exception>
-    public IPasswords PasswordsFor(Func<string, string?> find) => HasClusterUsers || HasOtherUsers(find)
-        ? new CachedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time)
-        : throw new FormatException(
-            $"Without the broker role, a node does not know the users of its cluster. Name users in listener.name.http.plain.{Jaas}, "
-                + "use LDAP, or take tokens (bearer).");
+    public IPasswords PasswordsFor(Func<string, string?> find)
+    {
+        if (!HasClusterUsers && !HasOtherUsers(find))
+        {
+            throw new FormatException(
+                $"Without the broker role, a node does not know the users of its cluster. Name users in listener.name.http.plain.{Jaas}, "
+                    + "use LDAP, or take tokens (bearer).");
+        }
+
+        return new CachedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+    }
 
     /// <summary>The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.</summary>
     /// <param name="find">A setting for PLAIN.</param>
@@ -143,11 +149,14 @@ internal sealed class LoginMechanisms(
         var rules = RulesOf(find);
         if (find("sasl.oauthbearer.jwks.endpoint.url") is not { Length: > 0 } address)
         {
-            return isLocal
-                ? new UnsecuredTokens(rules, time)
-                : throw new FormatException(
+            if (!isLocal)
+            {
+                throw new FormatException(
                     $"{Bearer} needs sasl.oauthbearer.jwks.endpoint.url. Without it every client could make its own token, "
                         + "which only a listener on 127.0.0.1 takes.");
+            }
+
+            return new UnsecuredTokens(rules, time);
         }
 
         TimeSpan Ms(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));

@@ -31,7 +31,8 @@ public sealed class NodeHttp
     internal NodeHttp(
         NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
     {
-        (_authorizer, _audit) = (authorizer, audit);
+        _authorizer = authorizer;
+        _audit = audit;
         string? Find(string name, string? mechanism = null) =>
             (mechanism is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name, mechanism)))
             ?? configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name))

@@ -83,7 +83,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         await using var client = connect();
         // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
         var producer = client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
-        var (isThere, pause) = (false, MinBackoff);
+        var isThere = false;
+        var pause = MinBackoff;
         try
         {
             while (_unwritten.Count > 0 || await trail.Waiting.WaitToReadAsync(_killed.Token))
@@ -214,7 +215,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         if (dropped > _droppedInLog && (isUrgent || IsDue(_droppedReportedAt)))
         {
             NodeLog.AuditDropped(log, dropped - _droppedInLog, reason);
-            (_droppedReportedAt, _droppedInLog) = (time.GetTimestamp(), dropped);
+            _droppedReportedAt = time.GetTimestamp();
+            _droppedInLog = dropped;
         }
     }
 }

@@ -43,9 +43,12 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         try
         {
             // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would then come here.
-            return !port.IsHttp && !OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Address.Port)
-                ? throw new SocketException((int)SocketError.AddressAlreadyInUse)
-                : ListeningSockets.Bind(listen.Address.ToEndPoint());
+            if (!port.IsHttp && !OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Address.Port))
+            {
+                throw new SocketException((int)SocketError.AddressAlreadyInUse);
+            }
+
+            return ListeningSockets.Bind(listen.Address.ToEndPoint());
         }
         catch (SocketException e) when (listen.IsDefault)
         {

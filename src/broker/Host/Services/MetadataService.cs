@@ -36,7 +36,10 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     private MetadataService(NodeBootstrap node, ReplicatedMetadataLog log, LogEnvironment environment, ILogger logger, NodeTerminator terminator)
     {
-        (_node, _log, _logger, _terminator) = (node, log, logger, terminator);
+        _node = node;
+        _log = log;
+        _logger = logger;
+        _terminator = terminator;
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
         Vote = new VoterEligibility(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
         IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
@@ -93,7 +96,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     {
         // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
         var environment = node.Directories.Environment with { Clock = time, Disk = PhysicalDisk.WithOwnDescriptors(OpenSegments) };
-        var (configuration, identity, directories) = (node.Configuration, node.Identity, node.Directories);
+        var configuration = node.Configuration;
+        var identity = node.Identity;
+        var directories = node.Directories;
         try
         {
             // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata log is written as soon as the

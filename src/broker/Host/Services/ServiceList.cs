@@ -19,7 +19,8 @@ public sealed partial class ServiceList
     /// </exception>
     public ServiceList(IEnumerable<INodeService> services, TimeProvider time, ILogger logger)
     {
-        (_time, _logger) = (time, logger);
+        _time = time;
+        _logger = logger;
         _services = Order([.. services]);
     }
 

@@ -44,7 +44,8 @@ internal sealed class PageInstruments : IDisposable
         {
             lock (instruments._gate)
             {
-                (instruments._page, instruments._values) = (null, []);
+                instruments._page = null;
+                instruments._values = [];
             }
         }
     }

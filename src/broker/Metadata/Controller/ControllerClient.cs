@@ -56,7 +56,12 @@ public sealed class ControllerClient
         var reply = new TaskCompletionSource<IResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
         local.Actor.Tell(new ControllerActor.Decide(request, reply), ActorRefs.NoSender);
         await Task.WhenAny(reply.Task, local.Ended);
-        return reply.Task.IsCompleted ? await reply.Task : throw new NotControllerException("The controller stopped.");
+        if (!reply.Task.IsCompleted)
+        {
+            throw new NotControllerException("The controller stopped.");
+        }
+
+        return await reply.Task;
     }
 
     private Task<IResponseMessage> SendToAnotherNode(IRequestMessage request)

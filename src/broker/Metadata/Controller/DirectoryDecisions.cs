@@ -77,7 +77,8 @@ public static class AssignReplicasToDirsDecision
         var assigned = partition with { Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory) };
         var changes = context.Changes(image, _ => true);
         // The replica was in a directory that the broker no longer has. Its log started empty here, so it may lack committed records.
-        var isFromStart = partition.DirectoryOf(broker.Id) is var before && before != DirectoryIds.Lost && !broker.IsOnline(before);
+        var before = partition.DirectoryOf(broker.Id);
+        var isFromStart = before != DirectoryIds.Lost && !broker.IsOnline(before);
         var record = (!broker.IsOnline(directory) ? changes.ReplicaFailed(topic, index, assigned, broker.Id)
             : isFromStart ? changes.Move(topic, index, assigned, assigned, mayLack: broker.Id)
             : changes.Change(topic, index, assigned, assigned.Isr))

@@ -149,7 +149,8 @@ public static class UpdateFeaturesDecision
 
     private static string? Validate(MetadataImage image, UpdateFeaturesRequest.FeatureUpdateKey update)
     {
-        var (level, type) = (update.MaxVersionLevel, update.UpgradeType);
+        var level = update.MaxVersionLevel;
+        var type = update.UpgradeType;
         if (type is < Upgrade or > UnsafeDowngrade)
         {
             return $"{type} is no type of upgrade.";

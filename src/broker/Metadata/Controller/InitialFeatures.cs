@@ -48,18 +48,24 @@ public static class InitialFeatures
             levels = name == Features.Quorum.Name ? levels : levels.SetItem(name, level);
         }
 
-        return levels[Features.EligibleLeadersName] > 0 && version < EligibleLeadersNeed
-            ? throw new FormatException($"{Features.EligibleLeadersName}=1 needs the release {Releases[EligibleLeadersNeed - FirstLevel]} or later.")
-            : levels;
+        if (levels[Features.EligibleLeadersName] > 0 && version < EligibleLeadersNeed)
+        {
+            throw new FormatException($"{Features.EligibleLeadersName}=1 needs the release {Releases[EligibleLeadersNeed - FirstLevel]} or later.");
+        }
+
+        return levels;
     }
 
     private static short LevelOf(string release)
     {
         var minor = string.Join('.', release.Split('.').Take(2));
         var index = Array.FindLastIndex(Releases, item => item == release || item.StartsWith(minor + "-", StringComparison.Ordinal));
-        return index >= 0
-            ? (short)(FirstLevel + index)
-            : throw new FormatException($"'{release}' is no release from {Releases[0]} to {Releases[^1]}.");
+        if (index < 0)
+        {
+            throw new FormatException($"'{release}' is no release from {Releases[0]} to {Releases[^1]}.");
+        }
+
+        return (short)(FirstLevel + index);
     }
 
     private static (string Name, short Level) Parse(string member)
@@ -79,8 +85,11 @@ public static class InitialFeatures
         var known = Features.Supported.Append(Features.Quorum with { Min = Features.Quorum.Max }).ToList();
         var feature = known.Find(feature => feature.Name == name)
             ?? throw new FormatException($"'{name}' is none of the features {string.Join(", ", known.Select(feature => feature.Name))}.");
-        return level >= feature.Min && level <= feature.Max
-            ? (name, level)
-            : throw new FormatException($"{name} takes the levels {feature.Min} to {feature.Max}, not {level}.");
+        if (level < feature.Min || level > feature.Max)
+        {
+            throw new FormatException($"{name} takes the levels {feature.Min} to {feature.Max}, not {level}.");
+        }
+
+        return (name, level);
     }
 }

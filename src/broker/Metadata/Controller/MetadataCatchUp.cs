@@ -32,7 +32,8 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
         await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
-            (_running, _next) = (_next!, null);
+            _running = _next!;
+            _next = null;
         }
 
         var began = time.GetTimestamp();

@@ -25,7 +25,8 @@ public static class NodeIdDecision
 
     public static Decision Decide(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context)
     {
-        var (given, directory) = (image.ConfigOf(Given), Uuid.ToText(request.IncarnationId));
+        var given = image.ConfigOf(Given);
+        var directory = Uuid.ToText(request.IncarnationId);
         if (given.TryGetValue(directory, out var known))
         {
             return new Decision([], new BrokerRegistrationResponse { BrokerEpoch = int.Parse(known, CultureInfo.InvariantCulture) });

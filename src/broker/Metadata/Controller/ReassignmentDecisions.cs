@@ -16,7 +16,8 @@ public static class AlterPartitionReassignmentsDecision
         };
         if (PartitionAssignment.CheckCount(request.Topics.Sum(topic => topic.Partitions.Count), before: 0) is { } tooMany)
         {
-            (response.ErrorCode, response.ErrorMessage) = (ErrorCode.InvalidRequest, tooMany);
+            response.ErrorCode = ErrorCode.InvalidRequest;
+            response.ErrorMessage = tooMany;
             return Decision.Reject(response);
         }
 
@@ -78,8 +79,8 @@ public static class AlterPartitionReassignmentsDecision
     {
         // During a reassignment, the replication factor is that of the target.
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
-        if (PartitionAssignment.TakeManual(image, [target], target.Count, out var assignment, partition.Replicas) is var (error, message)
-            && error != ErrorCode.None)
+        var (error, message) = PartitionAssignment.TakeManual(image, [target], target.Count, out var assignment, partition.Replicas);
+        if (error != ErrorCode.None)
         {
             return ((error, message), null);
         }

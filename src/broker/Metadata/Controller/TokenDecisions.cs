@@ -67,7 +67,8 @@ public static class TokenDecisions
     /// <summary>A negative period removes the token at once.</summary>
     public static Decision Expire(MetadataImage image, ExpireDelegationTokenRequest request, ControllerContext context)
     {
-        var (token, now) = (Find(image, request.Hmac), NowOf(context));
+        var token = Find(image, request.Hmac);
+        var now = NowOf(context);
         var (records, error, expiry) = token is not null && request.ExpiryTimePeriodMs < 0
             ? ([new RemoveDelegationTokenRecord { TokenId = token.Id }], ErrorCode.None, now)
             : Move(token, request.ExpiryTimePeriodMs, now);

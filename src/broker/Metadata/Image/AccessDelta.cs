@@ -35,9 +35,12 @@ internal sealed class AccessDelta(AccessImage image)
                     (Operation)rule.Operation, (RulePermission)rule.PermissionType);
                 return true;
             case RemoveAccessControlEntryRecord removed:
-                return _rules.Remove(removed.Id)
-                    ? true
-                    : throw new InvalidDataException($"The metadata log removes the ACL {removed.Id}, which does not exist.");
+                if (!_rules.Remove(removed.Id))
+                {
+                    throw new InvalidDataException($"The metadata log removes the ACL {removed.Id}, which does not exist.");
+                }
+
+                return true;
             case ClientQuotaRecord quota:
                 Replay(quota);
                 return true;
@@ -47,9 +50,12 @@ internal sealed class AccessDelta(AccessImage image)
                     token.MaxTimestamp);
                 return true;
             case RemoveDelegationTokenRecord removed:
-                return _tokens.Remove(removed.TokenId)
-                    ? true
-                    : throw new InvalidDataException($"The metadata log removes the delegation token {removed.TokenId}, which does not exist.");
+                if (!_tokens.Remove(removed.TokenId))
+                {
+                    throw new InvalidDataException($"The metadata log removes the delegation token {removed.TokenId}, which does not exist.");
+                }
+
+                return true;
             default:
                 return false;
         }
@@ -58,7 +64,10 @@ internal sealed class AccessDelta(AccessImage image)
     /// <summary>The parts that no record has touched are the same objects as before.</summary>
     public AccessImage Apply()
     {
-        var (users, rules, quotas, tokens) = (_users.ToImmutable(), _rules.ToImmutable(), _quotas.ToImmutable(), _tokens.ToImmutable());
+        var users = _users.ToImmutable();
+        var rules = _rules.ToImmutable();
+        var quotas = _quotas.ToImmutable();
+        var tokens = _tokens.ToImmutable();
         return users == image.Users && rules == image.Rules && quotas == image.Quotas && tokens == image.Tokens
             ? image
             : new AccessImage(users, rules, quotas) { Tokens = tokens };

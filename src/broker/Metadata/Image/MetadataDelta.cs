@@ -101,7 +101,8 @@ public sealed class MetadataDelta(MetadataImage image)
                 names[topic.Name] = ids[id] = new TopicImage(topic.Name, id, [.. topic.Partitions]);
             }
 
-            (byName, byId) = (names.ToImmutable(), ids.ToImmutable());
+            byName = names.ToImmutable();
+            byId = ids.ToImmutable();
         }
 
         var configs = _configs.ToImmutable();
@@ -124,13 +125,25 @@ public sealed class MetadataDelta(MetadataImage image)
         return topic;
     }
 
-    private TopicImage Existing(Guid id) => !_deletedTopics.ContainsKey(id) && image.FindTopic(id) is { } topic
-        ? topic
-        : throw new InvalidDataException($"The metadata log speaks of topic id {id}, which does not exist.");
+    private TopicImage Existing(Guid id)
+    {
+        if (_deletedTopics.ContainsKey(id) || image.FindTopic(id) is not { } topic)
+        {
+            throw new InvalidDataException($"The metadata log speaks of topic id {id}, which does not exist.");
+        }
 
-    private BrokerRegistration BrokerOf(int id) => _brokers.TryGetValue(id, out var broker)
-        ? broker
-        : throw new InvalidDataException($"The metadata log speaks of broker {id}, which is not registered.");
+        return topic;
+    }
+
+    private BrokerRegistration BrokerOf(int id)
+    {
+        if (!_brokers.TryGetValue(id, out var broker))
+        {
+            throw new InvalidDataException($"The metadata log speaks of broker {id}, which is not registered.");
+        }
+
+        return broker;
+    }
 
     private void Replay(TopicRecord record)
     {

@@ -103,7 +103,11 @@ public sealed record PartitionRegistration(
     }
 
     /// <summary>The directory that holds a broker's replica; unassigned where it is not known, or the broker has none.</summary>
-    public Guid DirectoryOf(int brokerId) => Replicas.IndexOf(brokerId) is var index and >= 0 ? Directories[index] : DirectoryIds.Unassigned;
+    public Guid DirectoryOf(int brokerId)
+    {
+        var index = Replicas.IndexOf(brokerId);
+        return index >= 0 ? Directories[index] : DirectoryIds.Unassigned;
+    }
 }
 
 /// <summary>One broker as it registered itself with the controller.</summary>

@@ -30,7 +30,8 @@ internal static class MirrorRecords
             return before;
         }
 
-        var (mirrors, topics) = (before.ByName, before.Topics);
+        var mirrors = before.ByName;
+        var topics = before.Topics;
         var stale = NamesIn(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
         foreach (var name in NamesIn(changed, MirrorPrefix))
         {
@@ -173,7 +174,8 @@ internal static class MirrorRecords
 
     private static IEnumerable<IMessage> Difference(MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
     {
-        var (stored, wanted) = (image.ConfigOf(resource), values.ToDictionary(value => value.Name, value => value.Value));
+        var stored = image.ConfigOf(resource);
+        var wanted = values.ToDictionary(value => value.Name, value => value.Value);
         return
             from name in wanted.Keys.Union(stored.Keys).Order(StringComparer.Ordinal)
             where wanted.GetValueOrDefault(name) != stored.GetValueOrDefault(name)

@@ -28,8 +28,12 @@ public sealed class LocalMetadataLog : IMetadataLog
     private LogIOException? _failure;
     private Task _committing = Task.CompletedTask;
 
-    private LocalMetadataLog(Storage.Log log, LogEnvironment environment, MetadataHistory history) =>
-        (_log, _environment, _history) = (log, environment, history);
+    private LocalMetadataLog(Storage.Log log, LogEnvironment environment, MetadataHistory history)
+    {
+        _log = log;
+        _environment = environment;
+        _history = history;
+    }
 
     /// <summary>What recovery repaired when the log was opened.</summary>
     public RecoveryReport Recovery => _log.Recovery;
@@ -86,9 +90,12 @@ public sealed class LocalMetadataLog : IMetadataLog
             throw new InvalidOperationException($"The metadata log refused its own batch: {result.Error}");
         }
 
-        return TryQueue(new Appended(records, result.LastOffset, batch.Length))
-            ? result.LastOffset
-            : throw new NotControllerException("The metadata log ended while it was appended to.");
+        if (!TryQueue(new Appended(records, result.LastOffset, batch.Length)))
+        {
+            throw new NotControllerException("The metadata log ended while it was appended to.");
+        }
+
+        return result.LastOffset;
     }
 
     public void WriteSnapshot(MetadataImage image)

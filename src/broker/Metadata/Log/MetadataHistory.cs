@@ -18,8 +18,13 @@ internal sealed class MetadataHistory
     private readonly LogEnvironment _environment;
     private readonly MetadataLogSettings _settings;
 
-    private MetadataHistory(Storage.Log log, SnapshotFolder snapshots, LogEnvironment environment, MetadataLogSettings settings) =>
-        (Log, _snapshots, _environment, _settings) = (log, snapshots, environment, settings);
+    private MetadataHistory(Storage.Log log, SnapshotFolder snapshots, LogEnvironment environment, MetadataLogSettings settings)
+    {
+        Log = log;
+        _snapshots = snapshots;
+        _environment = environment;
+        _settings = settings;
+    }
 
     public Storage.Log Log { get; }
 

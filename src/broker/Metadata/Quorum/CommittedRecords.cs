@@ -30,6 +30,11 @@ internal static class CommittedRecords
                     $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
         }
 
-        return reader.Failed ? throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.") : records;
+        if (reader.Failed)
+        {
+            throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.");
+        }
+
+        return records;
     }
 }

@@ -38,9 +38,12 @@ public static class ControlRecords
             }
 
             var offset = header.BaseOffset + record.OffsetDelta;
-            found = VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out var read) && VoterSet.FromRecord(read) is { } voters
-                ? (offset, voters)
-                : throw new InvalidDataException($"The voters record at offset {offset} of the metadata log cannot be read.");
+            if (!VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out var read) || VoterSet.FromRecord(read) is not { } voters)
+            {
+                throw new InvalidDataException($"The voters record at offset {offset} of the metadata log cannot be read.");
+            }
+
+            found = (offset, voters);
         }
 
         return found;

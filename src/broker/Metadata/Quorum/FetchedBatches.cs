@@ -22,7 +22,8 @@ public static class FetchedBatches
                 return false;
             }
 
-            (endOffset, lastEpoch) = (header.NextOffset, header.LeaderEpoch);
+            endOffset = header.NextOffset;
+            lastEpoch = header.LeaderEpoch;
             wholeBytes += header.SizeInBytes;
         }
 

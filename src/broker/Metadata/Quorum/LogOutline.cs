@@ -106,7 +106,8 @@ public sealed class LogOutline
     public void StartAt(SnapshotId snapshot, VoterSet? voters)
     {
         TruncateTo(0);
-        (StartOffset, StartEpoch) = (snapshot.EndOffset, snapshot.Epoch);
+        StartOffset = snapshot.EndOffset;
+        StartEpoch = snapshot.Epoch;
         EndOffset = FlushedOffset = snapshot.EndOffset;
         if (voters is not null)
         {
@@ -127,7 +128,8 @@ public sealed class LogOutline
             return;
         }
 
-        (StartOffset, StartEpoch) = (snapshot.EndOffset, snapshot.Epoch);
+        StartOffset = snapshot.EndOffset;
+        StartEpoch = snapshot.Epoch;
         _epochs.RemoveRange(0, CountBefore(_epochs.ConvertAll(epoch => epoch.StartOffset)));
         _voterSets.RemoveRange(0, CountBefore(_voterSets.ConvertAll(declared => declared.Offset + 1)));
         if (EndOffset == StartOffset)

@@ -77,7 +77,8 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
             replica.EndOffsetAtLastFetch = endOffset;
         }
 
-        (replica.LastFetchMs, replica.HasFetched) = (nowMs, true);
+        replica.LastFetchMs = nowMs;
+        replica.HasFetched = true;
         return true;
     }
 

@@ -32,7 +32,10 @@ public sealed class QuorumLog : IDisposable
 
     private QuorumLog(MetadataHistory history, QuorumCheckpointFile checkpointFile, QuorumRecovery recovery, LogEnvironment environment)
     {
-        (_log, _history, _checkpointFile, _environment) = (history.Log, history, checkpointFile, environment);
+        _log = history.Log;
+        _history = history;
+        _checkpointFile = checkpointFile;
+        _environment = environment;
         _election = new QuorumStateFile(environment.Disk, history.Log.Folder);
         _lost = recovery.Lost;
         _restored = history.Restore(recovery.Snapshot);

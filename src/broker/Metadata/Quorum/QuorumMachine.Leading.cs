@@ -36,7 +36,8 @@ public sealed partial class QuorumMachine
             return new ReplicaStatus(key, true, _log.EndOffset, nowMs, nowMs);
         }
 
-        var (isVoter, replica) = (_log.Voters.Contains(key), _leadership!.Find(key));
+        var isVoter = _log.Voters.Contains(key);
+        var replica = _leadership!.Find(key);
         return replica is { HasFetched: true }
             ? new ReplicaStatus(key, isVoter, replica.HasAcknowledged ? replica.FetchOffset : -1, replica.LastFetchMs, replica.LastCaughtUpMs ?? -1)
             : new ReplicaStatus(key, isVoter, -1, -1, -1);
@@ -301,7 +302,8 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var (epoch, established) = (Epoch, _leadership!.IsEstablished);
+        var epoch = Epoch;
+        var established = _leadership!.IsEstablished;
         Role = QuorumRole.Resigned;
         _leadership = null;
         if (established)

@@ -32,7 +32,8 @@ public sealed partial class QuorumMachine
                 return false;
             }
 
-            (Position, _size) = (position + bytes, size);
+            Position = position + bytes;
+            _size = size;
             return true;
         }
     }
@@ -59,7 +60,8 @@ public sealed partial class QuorumMachine
     public void SnapshotFrozen(SnapshotId snapshot, VoterSet? voters, long nowMs)
     {
         _now = Math.Max(_now, nowMs);
-        (_incoming, _isOffered) = (null, false);
+        _incoming = null;
+        _isOffered = false;
         if (snapshot.EndOffset <= HighWatermark || _log.Holds(snapshot))
         {
             _log.SnapshotWritten(snapshot);
@@ -78,7 +80,8 @@ public sealed partial class QuorumMachine
     public void SnapshotRejected(long nowMs)
     {
         _now = Math.Max(_now, nowMs);
-        (_incoming, _isOffered) = (null, false);
+        _incoming = null;
+        _isOffered = false;
         _fetch.NotBefore(_now + _settings.FetchTimeoutMs / 2);
         Proceed();
     }
@@ -123,7 +126,8 @@ public sealed partial class QuorumMachine
         if (_incoming is { IsComplete: false } incoming)
         {
             _outputs.Add(new QuorumOutput.DropSnapshot(incoming.Id));
-            (_incoming, _isOffered) = (null, false);
+            _incoming = null;
+            _isOffered = false;
         }
     }
 

@@ -57,7 +57,11 @@ public sealed partial class QuorumMachine
         QuorumIdentity self, QuorumSettings settings, LogOutline log, ElectionState stored, IEnumerable<QuorumPeer> bootstrap, Random random,
         long nowMs)
     {
-        (_self, _settings, _log, _random, _now) = (self, settings, log, random, nowMs);
+        _self = self;
+        _settings = settings;
+        _log = log;
+        _random = random;
+        _now = nowMs;
         _bootstrap = [.. bootstrap];
         // A log written without an election state file still contains its epochs.
         _election = stored.Epoch >= log.LastEpoch ? stored with { LeaderId = null } : new ElectionState(log.LastEpoch, null, null);

@@ -72,7 +72,8 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
             throw new FormatException("it has no valid votedDirectoryId");
         }
 
-        var (leader, voted) = (Number("leaderId"), Number("votedId"));
+        var leader = Number("leaderId");
+        var voted = Number("votedId");
         return new ElectionState(
             Number("leaderEpoch"), leader == None ? null : leader, voted == None ? null : new ReplicaKey(voted, directoryId));
     }

@@ -23,7 +23,8 @@ internal sealed class RequestSlot
             return false;
         }
 
-        (_token, _notBeforeMs) = (Idle, nextNotBeforeMs);
+        _token = Idle;
+        _notBeforeMs = nextNotBeforeMs;
         return true;
     }
 

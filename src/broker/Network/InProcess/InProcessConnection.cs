@@ -39,7 +39,10 @@ internal sealed class InProcessConnection : IBrokerConnection
         CancellationToken nodeClosed,
         ILogger log)
     {
-        (_clientId, _versions, _onDiskThread, _log) = (clientId, versions, onDiskThread, log);
+        _clientId = clientId;
+        _versions = versions;
+        _onDiskThread = onDiskThread;
+        _log = log;
         _closed = CancellationTokenSource.CreateLinkedTokenSource(nodeClosed);
         _client = new ClientConnection(id, listenerName, IPAddress.Loopback.ToString(), _closed.Token)
         {
@@ -53,17 +56,27 @@ internal sealed class InProcessConnection : IBrokerConnection
 
     public bool IsClosed => _rejectsBecause is not null || _client.Closed.IsCancellationRequested;
 
-    public short VersionOf(ApiKey key) =>
-        _versions.TryFind(key, out var version) ? version : throw new NotSupportedException($"The node does not serve {key}.");
+    public short VersionOf(ApiKey key)
+    {
+        if (!_versions.TryFind(key, out var version))
+        {
+            throw new NotSupportedException($"The node does not serve {key}.");
+        }
+
+        return version;
+    }
 
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
     {
         var response = await SendAsync(key, request, timeout, cancellation).ConfigureAwait(false);
-        return response.Message is T message
-            ? new Answer<T>(message, response.Buffer)
-            : throw new InvalidDataException(
+        if (response.Message is not T message)
+        {
+            throw new InvalidDataException(
                 $"The node responds to {key} with {response.Message?.GetType().Name ?? "nothing"}, not with {typeof(T).Name}.");
+        }
+
+        return new Answer<T>(message, response.Buffer);
     }
 
     /// <summary>Completes only when the node has handled the request, because the node reads the caller's buffers until then.</summary>

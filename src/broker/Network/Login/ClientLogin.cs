@@ -28,8 +28,13 @@ public sealed class ClientLogin
     private volatile bool _isDelegated;
     private volatile bool _takesBareTokens;
 
-    internal ClientLogin(ClientConnection client, LoginSettings settings, AuditTrail? audit, TimeProvider time) =>
-        (_client, _settings, _audit, _time) = (client, settings, audit, time);
+    internal ClientLogin(ClientConnection client, LoginSettings settings, AuditTrail? audit, TimeProvider time)
+    {
+        _client = client;
+        _settings = settings;
+        _audit = audit;
+        _time = time;
+    }
 
     /// <summary>Whether the client has logged in. Stays true during reauthentication.</summary>
     public bool IsDone => _isDone;

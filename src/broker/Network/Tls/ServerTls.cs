@@ -24,7 +24,8 @@ public sealed class ServerTls
     /// <exception cref="FormatException">The certificates cannot be used. The message says why.</exception>
     public ServerTls(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping, TimeProvider time, Action<string> tell)
     {
-        (_time, _report) = (time, tell);
+        _time = time;
+        _report = tell;
         _state = Load(options, clientCertificates, mapping);
     }
 
@@ -57,7 +58,8 @@ public sealed class ServerTls
     /// <param name="takesOwn">Whether to also accept the node's own certificate, which the node presents when it connects to itself.</param>
     public SslServerAuthenticationOptions OptionsFor(Action<X509Certificate2?, string?> judged, bool takesOwn = false)
     {
-        var (state, certificates) = (_state, Certificates);
+        var state = _state;
+        var certificates = Certificates;
         var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = certificates.Identity,
@@ -89,10 +91,13 @@ public sealed class ServerTls
     private State Load(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping)
     {
         var stores = new CertificateStores(options, _time, _report);
-        return stores.Current.Identity is not null
-            ? new State(stores, clientCertificates, mapping)
-            : throw new FormatException(
+        if (stores.Current.Identity is null)
+        {
+            throw new FormatException(
                 "A listener with TLS needs a certificate: "
                 + "set ssl.keystore.location to a file with a private key and its certificate, in PEM, PKCS12 or JKS.");
+        }
+
+        return new State(stores, clientCertificates, mapping);
     }
 }

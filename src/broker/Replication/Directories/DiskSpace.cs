@@ -67,7 +67,9 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     {
         lock (_measuring)
         {
-            var (before, after, capacity) = (_shortages, new Dictionary<string, DiskShortage>(), long.MaxValue);
+            var before = _shortages;
+            var after = new Dictionary<string, DiskShortage>();
+            var capacity = long.MaxValue;
             foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
             {
                 try

@@ -28,12 +28,14 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
     /// <summary>Finds and logs the lost replicas. Call it after the logs are loaded.</summary>
     public IReadOnlyCollection<ReplicaId> Find()
     {
-        var (names, copied) = (new List<TopicPartition>(), new List<TopicPartition>());
+        var names = new List<TopicPartition>();
+        var copied = new List<TopicPartition>();
         foreach (var topic in metadata.Current.TopicsById.Values)
         {
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
-                var (partition, registration) = (new TopicPartition(topic.Name, index), topic.Partitions[index]);
+                var partition = new TopicPartition(topic.Name, index);
+                var registration = topic.Partitions[index];
                 if (!registration.Replicas.Contains(brokerId) || HasCurrentLog(partition, topic.Id, registration))
                 {
                     continue;

@@ -44,8 +44,14 @@ internal sealed class ReplicaMoves : IDisposable
         TimeProvider time,
         ILogger logger)
     {
-        (_metadata, _replicas, _logs, _directories, _space, _assignments, _time, _logger) =
-            (metadata, replicas, logs, directories, space, assignments, time, logger);
+        _metadata = metadata;
+        _replicas = replicas;
+        _logs = logs;
+        _directories = directories;
+        _space = space;
+        _assignments = assignments;
+        _time = time;
+        _logger = logger;
         Quota = new ReplicationQuota(time, settings.MoveQuotaWindows, settings.MoveQuotaWindow);
         var threads = settings.MoveThreads ?? directories.Paths.Count();
         _threads = [.. Enumerable.Range(0, Math.Max(1, threads)).Select(number => new MoveThread(number))];
@@ -253,7 +259,8 @@ internal sealed class ReplicaMoves : IDisposable
 
     private void Swap(ReplicaMove move) => Guarded(move, () =>
     {
-        var (replica, partition) = (move.Replica, move.Replica.TopicPartition);
+        var replica = move.Replica;
+        var partition = move.Replica.TopicPartition;
         var source = _directories.Find(FolderOf(replica))!;
         var copy = move.Target.Futures[partition];
         var copying = new LogCopy(replica.Log, copy);

@@ -150,7 +150,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
                 _added = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
-            var (untilDue, untilAllowed) = (Resume(), Throttle());
+            var untilDue = Resume();
+            var untilAllowed = Throttle();
             var untilNext = untilDue < untilAllowed ? untilDue : untilAllowed;
             var unflushed = PauseUnflushed(all ? _all.Keys : _changed);
             if (_all.Count == _paused.Count + _heldBack.Count)

@@ -102,7 +102,8 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
     {
         if (response.ErrorCode != ErrorCode.None)
         {
-            (_id, _epoch) = (0, 0);
+            _id = 0;
+            _epoch = 0;
             return response.ErrorCode;
         }
 

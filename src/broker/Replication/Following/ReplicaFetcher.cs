@@ -33,7 +33,9 @@ internal sealed class ReplicaFetcher
 
     public ReplicaFetcher(int leader, FetcherContext context)
     {
-        (Leader, _context, _partitions) = (leader, context, new FollowedPartitions(context.Time, context.Throttle));
+        Leader = leader;
+        _context = context;
+        _partitions = new FollowedPartitions(context.Time, context.Throttle);
         _ = SupervisedLoop.Restarts((error, _) => ReplicationEvents.LeaderLost(context.Logger, leader, error.Message))
             .Start(RunAsync, _stopped.Token);
     }
@@ -126,7 +128,8 @@ internal sealed class ReplicaFetcher
         }
 
         var response = await result.ConfigureAwait(false);
-        if (_session.Take(response) is var error and not ErrorCode.None)
+        var error = _session.Take(response);
+        if (error != ErrorCode.None)
         {
             if (error is not (ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch or ErrorCode.FetchSessionTopicIdError))
             {
@@ -295,7 +298,8 @@ internal sealed class ReplicaFetcher
     private async Task FindStartAsync(SentPosition reported, ILeaderConnection connection)
     {
         const long earliest = -2;
-        var (followed, position) = (reported.Followed, reported.Position);
+        var followed = reported.Followed;
+        var position = reported.Position;
         var partition = followed.Replica.TopicPartition;
         var request = new ListOffsetsRequest
         {

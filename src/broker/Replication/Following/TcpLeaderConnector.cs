@@ -60,7 +60,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
 
         public TcpLeaderConnection(string clientId, ClientSecurity? security)
         {
-            (_clientId, _security) = (clientId, security);
+            _clientId = clientId;
+            _security = security;
             _limit = new Timer(
                 static connection => ((TcpLeaderConnection)connection!).GiveUp(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }

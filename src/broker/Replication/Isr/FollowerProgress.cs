@@ -53,7 +53,12 @@ internal sealed class FollowerProgress
     /// The controller has removed the follower from the ISR, perhaps because its disk is short of space. Until the follower fetches again, the leader
     /// neither waits for it nor adds it back.
     /// </summary>
-    public void Left() => (LastCaughtUpMs, _lastFetchMs, _leaderEndAtLastFetch) = (long.MinValue / 2, long.MinValue / 2, Unknown);
+    public void Left()
+    {
+        LastCaughtUpMs = long.MinValue / 2;
+        _lastFetchMs = long.MinValue / 2;
+        _leaderEndAtLastFetch = Unknown;
+    }
 
     /// <summary>
     /// Whether the follower still fetches, or has all records. An old fetch of a follower that has gone silent must not bring it back into the ISR.

@@ -49,12 +49,23 @@ public sealed class PartitionLeader
         long? ownOffset = null)
     {
         _ownOffset = ownOffset ?? logEndOffset;
-        (_self, _maxLagMs, _brokers, _nowMs, _minInSyncReplicas) = (self, maxLagMs, brokers, nowMs, minInSyncReplicas);
-        (_logEndOffset, _epochStartOffset, HighWatermark) = (logEndOffset, logEndOffset, highWatermark);
-        (LeaderEpoch, PartitionEpoch, _isr, _registration) = (registration.LeaderEpoch, registration.PartitionEpoch, registration.Isr, registration);
+        _self = self;
+        _maxLagMs = maxLagMs;
+        _brokers = brokers;
+        _nowMs = nowMs;
+        _minInSyncReplicas = minInSyncReplicas;
+        _logEndOffset = logEndOffset;
+        _epochStartOffset = logEndOffset;
+        HighWatermark = highWatermark;
+        LeaderEpoch = registration.LeaderEpoch;
+        PartitionEpoch = registration.PartitionEpoch;
+        _isr = registration.Isr;
+        _registration = registration;
         if (interrupted?.LeaderEpoch == LeaderEpoch && interrupted.PartitionEpoch >= PartitionEpoch)
         {
-            (PartitionEpoch, _isr, _proposal) = (interrupted.PartitionEpoch, interrupted.Isr, interrupted.Proposal);
+            PartitionEpoch = interrupted.PartitionEpoch;
+            _isr = interrupted.Isr;
+            _proposal = interrupted.Proposal;
             RaiseMinInSyncReplicas(interrupted.MinInSyncReplicas);
         }
 
@@ -162,7 +173,10 @@ public sealed class PartitionLeader
             }
 
             // Drop the pending proposal. It was based on an earlier state, so it is either what was just committed or will be rejected.
-            (_isr, PartitionEpoch, _registration, _proposal) = (registration.Isr, registration.PartitionEpoch, registration, null);
+            _isr = registration.Isr;
+            PartitionEpoch = registration.PartitionEpoch;
+            _registration = registration;
+            _proposal = null;
             UpdateFollowers(registration);
         }
 
@@ -233,7 +247,9 @@ public sealed class PartitionLeader
         switch (response.Error)
         {
             case ErrorCode.None when response.LeaderEpoch == LeaderEpoch && response.PartitionEpoch >= PartitionEpoch:
-                (_isr, PartitionEpoch, _proposal) = (response.Isr, response.PartitionEpoch, null);
+                _isr = response.Isr;
+                PartitionEpoch = response.PartitionEpoch;
+                _proposal = null;
                 break;
             case ErrorCode.OperationNotAttempted or ErrorCode.IneligibleReplica:
                 _proposal = null;

@@ -92,7 +92,8 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         {
             while (replica.Log.Settings.KeyIndex && RangeOf(replica) is var (start, keepFrom))
             {
-                var (log, hasMore) = (replica.Log, false);
+                var log = replica.Log;
+                var hasMore = false;
                 await _advancing.RunAsync(() => hasMore = log.Keys.Advance(start, keepFrom, _flushEntries, _stopped.Token)).ConfigureAwait(false);
                 MergeIfDue(replica, work, keepFrom);
                 if (!hasMore && !await TryAddTieredAsync(replica, log, start).ConfigureAwait(false)) return;
@@ -107,7 +108,8 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     /// <returns>False if the index needs nothing from tiered storage, or that has nothing to give now.</returns>
     private async Task<bool> TryAddTieredAsync(Replica replica, Log log, long start)
     {
-        var (end, localStart) = (log.Keys.End, log.LogStartOffset);
+        var end = log.Keys.End;
+        var localStart = log.LogStartOffset;
         if (end < start || end >= localStart) return false;
         if (await TieredBatches.ReadAsync(replica, end, localStart, int.MaxValue, time).ConfigureAwait(false) is not { } found) return false;
         await _advancing.RunAsync(() => log.Keys.AddTiered(end, found.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);

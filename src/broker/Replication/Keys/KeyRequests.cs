@@ -38,13 +38,18 @@ public sealed class KeyRequests
     private readonly ILeaderLease _lease;
     private readonly TimeProvider _time;
 
-    internal KeyRequests(KeyIndexMaintenance maintenance, ILeaderLease lease, TimeProvider time) =>
-        (_maintenance, _lease, _time) = (maintenance, lease, time);
+    internal KeyRequests(KeyIndexMaintenance maintenance, ILeaderLease lease, TimeProvider time)
+    {
+        _maintenance = maintenance;
+        _lease = lease;
+        _time = time;
+    }
 
     /// <summary>Appends the batch if its key has the expected version, and waits for the commit.</summary>
     public async ValueTask<KeyResult> AppendAsync(Replica replica, KeyAppend append, int timeoutMs)
     {
-        var (epoch, began) = (replica.Leadership.Epoch, _time.GetTimestamp());
+        var epoch = replica.Leadership.Epoch;
+        var began = _time.GetTimestamp();
         try
         {
             for (var mustSeeEnd = false; ; mustSeeEnd = true)
@@ -79,10 +84,12 @@ public sealed class KeyRequests
     /// <param name="sink">Null to read only the version.</param>
     public async ValueTask<KeyResult> ReadAsync(Replica replica, KeyHash key, long fromVersion, KeyRecordSink? sink)
     {
-        var (log, epoch) = (replica.Log, replica.Leadership.Epoch);
+        var log = replica.Log;
+        var epoch = replica.Leadership.Epoch;
         try
         {
-            var (highWatermark, committedEnd) = (log.HighWatermark, CommittedEnd(log));
+            var highWatermark = log.HighWatermark;
+            var committedEnd = CommittedEnd(log);
             var (start, _) = await IndexAsync(replica, log, committedEnd);
             using var view = new KeyView(replica, log, key, start, _time);
             if (highWatermark < committedEnd && view.FindLast(key, committedEnd)?.Offset >= log.LastStableOffset(highWatermark))
@@ -120,7 +127,9 @@ public sealed class KeyRequests
     /// <returns>The version at which to continue; -1 after the last record.</returns>
     private async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
-        var (below, count, began) = (last.Offset + 1, 0, _time.GetTimestamp());
+        var below = last.Offset + 1;
+        var count = 0;
+        var began = _time.GetTimestamp();
         foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
         {
             await view.MoveToAsync(entry);
@@ -137,7 +146,9 @@ public sealed class KeyRequests
     {
         using var view = new KeyView(replica, log, append.Key, start, _time);
         var pending = log.FirstUnstableOffset is { } unstable ? view.FindTransactional(unstable, end) : null;
-        var (expected, version, matches) = (append.ExpectedVersion, KeyVersion.None, pending is null);
+        var expected = append.ExpectedVersion;
+        var version = KeyVersion.None;
+        var matches = pending is null;
         if (matches && expected != KeyVersion.Any)
         {
             var latest = await view.FindLatestAsync(end);

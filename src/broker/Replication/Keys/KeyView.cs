@@ -110,7 +110,12 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
             _current = (at, baseOffset + record.OffsetDelta);
             if (_current.Offset >= entry.Offset) return _current.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
         }
-        return reader.Failed ? throw new InvalidDataException($"The batch at offset {baseOffset} holds a malformed record.") : false;
+        if (reader.Failed)
+        {
+            throw new InvalidDataException($"The batch at offset {baseOffset} holds a malformed record.");
+        }
+
+        return false;
     }
 
     public void Dispose()
@@ -126,7 +131,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     {
         _batch ??= new PooledBytes(RecordBatchHeader.Size);
         _unpacked?.Dispose();
-        (_unpacked, _header, _isAborted) = (null, null, false);
+        _unpacked = null;
+        _header = null;
+        _isAborted = false;
         var error = KeyBatches.Read(log, entry, _batch);
         if (error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
         {
@@ -137,7 +144,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
             ? log.AbortedTransactions(entry.Offset, entry.Offset + 1)
             : [];
         // Checked last: the list lacks the transactions of a segment that was deleted meanwhile.
-        if (log.LogStartOffset is var localStart && entry.Offset < localStart)
+        var localStart = log.LogStartOffset;
+        if (entry.Offset < localStart)
         {
             _batch.Clear();
             // Skipping the record would make an older one pass for the latest.
@@ -153,6 +161,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         _isAborted = header.IsTransactional && aborted.Any(transaction => Covers(transaction, header));
         _unpacked = _isAborted ? null : KeyBatches.Unpack(header, _batch.Span);
         BytesRead += _unpacked?.Length ?? 0;
-        (_header, _current) = (header, (0, header.BaseOffset));
+        _header = header;
+        _current = (0, header.BaseOffset);
     }
 }

@@ -13,7 +13,8 @@ internal static class TieredBatches
     /// </returns>
     public static async Task<TierRecords?> ReadAsync(Replica replica, long offset, long localStart, int maxBytes, TimeProvider time)
     {
-        var (wait, began) = (new FetchWait(), time.GetTimestamp());
+        var wait = new FetchWait();
+        var began = time.GetTimestamp();
         replica.Waiters.Add(wait);
         try
         {

@@ -66,7 +66,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     public ReplicaManager(ReplicaHost host, IActorRef region, StaticSettings settings)
     {
-        (_host, _region) = (host, region);
+        _host = host;
+        _region = region;
         _startQueue = new ReplicaStartQueue(MaxStarting, StartTimeout, host.Time);
         host.Directory.LeadershipChanged += NotifyRoleChanged;
         host.Directory.StartFailed += NotifyStartFailed;
@@ -150,7 +151,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return [.. image.TopicsById.Keys];
         }
 
-        var (before, now) = (previous.Mirrors, image.Mirrors);
+        var before = previous.Mirrors;
+        var now = image.Mirrors;
         return ReferenceEquals(before, now)
             ? []
             : [.. before.Topics.Keys.Union(now.Topics.Keys).Where(id => MirrorRole.Of(before.Find(id)) != MirrorRole.Of(now.Find(id)))];

@@ -81,7 +81,8 @@ internal sealed class ReplicaStartQueue(int max, TimeSpan timeout, TimeProvider 
         {
             if (Find(next.Id) == next)
             {
-                (next.Stage, next.StartedAt) = (StartStage.MakesLog, time.GetTimestamp());
+                next.Stage = StartStage.MakesLog;
+                next.StartedAt = time.GetTimestamp();
                 _inFront.Add(next);
                 yield return next;
             }

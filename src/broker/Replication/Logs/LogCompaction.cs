@@ -25,7 +25,8 @@ public sealed class LogCompaction : IDisposable
     public LogCompaction(
         LogDirectories directories, MetadataStore metadata, ConfigResolver configs, Func<Log, long> copiedOffset, TimeProvider time, ILogger logger)
     {
-        (_metadata, _configs) = (metadata, configs);
+        _metadata = metadata;
+        _configs = configs;
         _cleaner = new LogCleaner(
             () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), Settings, time, logger, copiedOffset);
     }

@@ -128,9 +128,12 @@ public sealed class ReplicaLogs(
     public Task TruncateAsync(Log log, Action<Log> truncation)
     {
         var task = new Task(() => TruncateDurably(log, truncation), TaskCreationOptions.RunContinuationsAsynchronously);
-        return _truncating.Enqueue(task.RunSynchronously)
-            ? task
-            : throw new InvalidOperationException("The node is stopping, and truncates no more logs.");
+        if (!_truncating.Enqueue(task.RunSynchronously))
+        {
+            throw new InvalidOperationException("The node is stopping, and truncates no more logs.");
+        }
+
+        return task;
     }
 
     private void TruncateDurably(Log log, Action<Log> truncation)

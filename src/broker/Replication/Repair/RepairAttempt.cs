@@ -76,7 +76,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var ahead = peers.Where(ContinuesLog).OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
-        var (from, expectedEnd) = (_log.LogEndOffset, _log.ExpectedEndOffset);
+        var from = _log.LogEndOffset;
+        var expectedEnd = _log.ExpectedEndOffset;
         foreach (var peer in ahead.TakeWhile(peer => peer.LastEpoch == ahead[0].LastEpoch))
         {
             if (await CopyEndAsync(peer, elected.LeaderEpoch).ConfigureAwait(false))

@@ -104,9 +104,14 @@ public sealed class ReplicaRepairs : IDisposable
     }
 
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
-    internal static DamagedRange? LostEndOf(Log log) => log.ExpectedEndOffset is var expected && log.LogEndOffset is var end && expected > end
-        ? new DamagedRange(end, expected, $"the files in {log.Folder} end early or are gone")
-        : null;
+    internal static DamagedRange? LostEndOf(Log log)
+    {
+        var expected = log.ExpectedEndOffset;
+        var end = log.LogEndOffset;
+        return expected > end
+            ? new DamagedRange(end, expected, $"the files in {log.Folder} end early or are gone")
+            : null;
+    }
 
     private static IEnumerable<DamagedRange> DamageOf(Log log) => LostEndOf(log) is { } end ? log.Damage.Append(end) : log.Damage;
 }

@@ -65,7 +65,9 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     /// <summary>The rate falls as the earliest window gets older, and whenever that window expires.</summary>
     private double SecondsUntil(long limit)
     {
-        var (now, bytes, seconds) = (time.GetTimestamp(), _bytes, 0.0);
+        var now = time.GetTimestamp();
+        var bytes = _bytes;
+        var seconds = 0.0;
         foreach (var earliest in _past.Append(_present!.Value))
         {
             var age = time.GetElapsedTime(earliest.BeganAt, now).TotalSeconds;
@@ -74,13 +76,15 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
                 return seconds;
             }
 
-            var (slowAt, goneAt) = ((bytes / (double)limit) - age, (window.TotalSeconds * windows) - age);
+            var slowAt = (bytes / (double)limit) - age;
+            var goneAt = (window.TotalSeconds * windows) - age;
             if (slowAt <= goneAt)
             {
                 return slowAt;
             }
 
-            (bytes, seconds) = (bytes - earliest.Bytes, goneAt);
+            bytes = bytes - earliest.Bytes;
+            seconds = goneAt;
         }
 
         return seconds;

@@ -19,8 +19,13 @@ public sealed class ReplicationThrottle
     private readonly string _rateSetting;
     private FrozenDictionary<string, FrozenSet<int>?> _throttled = FrozenDictionary<string, FrozenSet<int>?>.Empty;
 
-    private ReplicationThrottle(int brokerId, ReplicationQuota quota, string replicasSetting, string rateSetting) =>
-        (_brokerId, Quota, _replicasSetting, _rateSetting) = (brokerId, quota, replicasSetting, rateSetting);
+    private ReplicationThrottle(int brokerId, ReplicationQuota quota, string replicasSetting, string rateSetting)
+    {
+        _brokerId = brokerId;
+        Quota = quota;
+        _replicasSetting = replicasSetting;
+        _rateSetting = rateSetting;
+    }
 
     public ReplicationQuota Quota { get; }
 

@@ -83,7 +83,8 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
             _failures.TryRemove(gone, out _);
         }
 
-        var (hasMore, hasFailed) = (false, false);
+        var hasMore = false;
+        var hasFailed = false;
         var due = all.Where(item => !_failures.TryGetValue(item, out var failure) || LeftOf(failure) <= TimeSpan.Zero);
         // The loop throws only when the node stops.
         await Parallel.ForEachAsync(

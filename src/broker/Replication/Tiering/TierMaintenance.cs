@@ -50,7 +50,11 @@ public sealed class TierMaintenance : IDisposable
         ReplicaDirectory replicas, ControllerContact contact, ITierStore store, TierQuotas quotas, TimeSpan interval, TimeProvider time,
         TimeProvider recordTime, ILogger logger)
     {
-        (_replicas, _contact, Quotas, _interval, _time) = (replicas, contact, quotas, interval, time);
+        _replicas = replicas;
+        _contact = contact;
+        Quotas = quotas;
+        _interval = interval;
+        _time = time;
         _store = new WatchedTierStore(store, WakeUp, Timeout, time, logger);
         _context = new TierContext(_store, new TierCache(CacheBytes, time, logger), recordTime, logger)
         {

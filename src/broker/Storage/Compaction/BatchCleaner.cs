@@ -77,7 +77,9 @@ internal sealed class BatchCleaner(
     private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> section, bool keepsPlace)
     {
         var tombstonesStay = KeepsTombstones || !MayPurge(header);
-        var (kept, latest, hasNewTombstone) = (0, (long)RecordBatchHeader.None, false);
+        var kept = 0;
+        var latest = (long)RecordBatchHeader.None;
+        var hasNewTombstone = false;
         var from = 0;
         var reader = new RecordReader(section);
         _records.Clear();
@@ -87,7 +89,12 @@ internal sealed class BatchCleaner(
             var isMapped = offset <= map.LatestOffset;
             // Records without a key are removed. They were written before the topic became compacted.
             var stays = !isMapped || (record.HasKey && offset >= map.OffsetOf(record.Key));
-            if (stays && isMapped && !record.HasValue && !tombstonesStay) (stays, PurgedOffset) = (false, Math.Max(PurgedOffset, offset + 1));
+            if (stays && isMapped && !record.HasValue && !tombstonesStay)
+            {
+                stays = false;
+                PurgedOffset = Math.Max(PurgedOffset, offset + 1);
+            }
+
             if (stays)
             {
                 kept++;

@@ -16,7 +16,9 @@ internal sealed class CleanedSegment : IDisposable
     public CleanedSegment(
         LogEnvironment environment, Segment first, int indexIntervalBytes, PooledBytes pending, CleanerThrottle? throttle, long? baseOffset = null)
     {
-        (_indexIntervalBytes, _pending, _throttle) = (indexIntervalBytes, pending, throttle);
+        _indexIntervalBytes = indexIntervalBytes;
+        _pending = pending;
+        _throttle = throttle;
         _pending.Clear();
         // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write to the same folder.
         var mark = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";

@@ -117,7 +117,12 @@ internal sealed class CompactionPass(
             if (record.HasKey && !map.TryPut(record.Key, offset)) return false;
             map.LatestOffset = offset;
         }
-        return reader.Failed ? throw Unreadable(batches, "a malformed record") : true;
+        if (reader.Failed)
+        {
+            throw Unreadable(batches, "a malformed record");
+        }
+
+        return true;
     }
 
     /// <summary>Rewrites as many segments as fit into one, and replaces them with it.</summary>
@@ -129,7 +134,8 @@ internal sealed class CompactionPass(
         if (capacity < segments[0].Size)
             throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
         using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _written, throttle);
-        var (count, before) = (0, 0L);
+        var count = 0;
+        var before = 0L;
         do
         {
             var segment = segments[count++];

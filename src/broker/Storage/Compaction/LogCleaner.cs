@@ -143,7 +143,8 @@ public sealed class LogCleaner(
                     var need = (cleanable.IsOverdue, cleanable.DirtyRatio);
                     if (!cleanable.IsOverdue && cleanable.DirtyRatio <= log.Settings.MinCleanableDirtyRatio) continue;
                     if (chosen is not null && need.CompareTo(best) <= 0) continue;
-                    (chosen, best) = ((directory, log, cleanable), need);
+                    chosen = (directory, log, cleanable);
+                    best = need;
                 }
             }
             if (chosen is { } found) _busy.Add(found.Item2);

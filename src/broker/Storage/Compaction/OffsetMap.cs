@@ -44,7 +44,8 @@ internal sealed unsafe class OffsetMap : IDisposable
         if (entry->OffsetPlusOne == 0)
         {
             if (Count == _capacity) return false;
-            (entry->First, entry->Second) = (first, second);
+            entry->First = first;
+            entry->Second = second;
             Count++;
         }
         entry->OffsetPlusOne = offset + 1;
@@ -65,7 +66,8 @@ internal sealed unsafe class OffsetMap : IDisposable
     {
         ObjectDisposedException.ThrowIf(_entries is null, this);
         var hash = XxHash128.HashToUInt128(key, _seed);
-        (first, second) = ((ulong)(hash >> 64), (ulong)hash);
+        first = (ulong)(hash >> 64);
+        second = (ulong)hash;
         var slot = (long)Math.BigMul(first, (ulong)_slots, out _);
         while (_entries[slot] is { OffsetPlusOne: > 0 } taken && (taken.First != first || taken.Second != second))
         {

@@ -34,9 +34,18 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     public ref readonly RecordBatchHeader Header => ref _header;
 
     /// <summary>The bytes of the current batch; valid until the next call.</summary>
-    public Span<byte> Batch => Load(Position, _header.SizeInBytes, readBytes) is { IsEmpty: false } bytes
-        ? bytes
-        : throw new IOException($"'{bounds.Segment.Path}' became shorter while it was read.");
+    public Span<byte> Batch
+    {
+        get
+        {
+            if (Load(Position, _header.SizeInBytes, readBytes) is not { IsEmpty: false } bytes)
+            {
+                throw new IOException($"'{bounds.Segment.Path}' became shorter while it was read.");
+            }
+
+            return bytes;
+        }
+    }
 
     public int Position { get; private set; }
 
@@ -125,7 +134,8 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     public BufferedRange? TryTakeBuffer(int position, int length, int maxCapacity)
     {
         if (_buffer is not { } buffer || buffer.Capacity > maxCapacity || !IsBuffered(position, length)) return null;
-        (_buffer, _buffered) = (null, 0);
+        _buffer = null;
+        _buffered = 0;
         return new BufferedRange(buffer, position - _bufferedFrom);
     }
 

@@ -27,9 +27,12 @@ public static class KeyBatches
     {
         if (header.Codec == CompressionCodec.None || header.RecordCount == 0) return null;
         var section = batch[RecordBatchHeader.Size..];
-        return Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var why)
-            ? records
-            : throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {why}");
+        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var why))
+        {
+            throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {why}");
+        }
+
+        return records;
     }
 
     /// <inheritdoc cref="KeyTable.AppendIdOf"/>

@@ -37,7 +37,10 @@ public readonly record struct KeyEntry
 
     internal KeyEntry(KeyHash hash, long offset, int offsetDelta = 0, int position = NoPosition, int batchBytes = 0, bool mayBeAborted = false)
     {
-        (Hash, Offset, OffsetDelta, Position) = (hash, offset, offsetDelta, position);
+        Hash = hash;
+        Offset = offset;
+        OffsetDelta = offsetDelta;
+        Position = position;
         _batchBytes = mayBeAborted ? ~batchBytes : batchBytes;
     }
 

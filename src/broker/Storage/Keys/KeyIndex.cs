@@ -37,7 +37,11 @@ public sealed class KeyIndex
     private KeyRun? _damaged;
     private int _truncations;
 
-    internal KeyIndex(Log log) => (_log, _files) = (log, new KeyFiles(log));
+    internal KeyIndex(Log log)
+    {
+        _log = log;
+        _files = new KeyFiles(log);
+    }
 
     /// <summary>The offset up to which the log is indexed; -1 while the index is not loaded. Exclusive.</summary>
     public long End
@@ -176,7 +180,9 @@ public sealed class KeyIndex
             if (!IsLoaded) return true;
             if (Start > start || _table!.Range.To < start)
             {
-                (obsolete, _runs, _frozen) = (_runs, [], null);
+                obsolete = _runs;
+                _runs = [];
+                _frozen = null;
                 _table = new KeyTable(start, _log.Environment.MonotonicMs);
             }
             else
@@ -255,7 +261,9 @@ public sealed class KeyIndex
         lock (_lock)
         {
             foreach (var run in _runs) run.Dispose();
-            (_runs, _frozen, _table) = ([], null, null);
+            _runs = [];
+            _frozen = null;
+            _table = null;
         }
     }
 
@@ -286,7 +294,8 @@ public sealed class KeyIndex
         {
             // The runs have no open file yet.
             _log.Segments.Folder.ThrowIfUnusable();
-            (_runs, _truncations) = (runs, truncations);
+            _runs = runs;
+            _truncations = truncations;
             _table = new KeyTable(runs.Length > 0 ? runs[^1].Range.To : start, _log.Environment.MonotonicMs);
         }
     }
@@ -299,7 +308,8 @@ public sealed class KeyIndex
         {
             if (!IsLoaded) return;
             if (_frozen is null) (_frozen, _table) = (_table, new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs));
-            (frozen, truncations) = (_frozen!, _truncations);
+            frozen = _frozen!;
+            truncations = _truncations;
         }
         var entries = frozen.ToArray();
         KeyMerge.Sort(entries, _log);
@@ -308,7 +318,8 @@ public sealed class KeyIndex
         {
             if (IsLoaded && _frozen == frozen)
             {
-                (_runs, _frozen) = ([.. _runs, run], null);
+                _runs = [.. _runs, run];
+                _frozen = null;
                 return;
             }
         }
@@ -331,7 +342,8 @@ public sealed class KeyIndex
     {
         var from = _table!.Range.To;
         // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read is final.
-        var (end, sealedUntil) = (_log.LogEndOffset, _log.Segments.Active.BaseOffset);
+        var end = _log.LogEndOffset;
+        var sealedUntil = _log.Segments.Active.BaseOffset;
         using var slice = _log.Read(from, end, ChunkBytes, atLeastOneBatch: true, out var info);
         if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log is damaged at offset {from}.");
         if (slice is null)

@@ -11,7 +11,8 @@ internal static class KeyMerge
     public static KeyRun[] Choose(KeyRun[] runs, long highWatermark)
     {
         var end = Array.FindLastIndex(runs, run => run.Range.To <= highWatermark) + 1;
-        var (first, later) = (end, 0L);
+        var first = end;
+        var later = 0L;
         for (var i = end - 1; i >= 0; i--)
         {
             // Empty runs count, so that they are merged too.
@@ -51,7 +52,8 @@ internal static class KeyMerge
                 .OrderBy(one => one.FirstOffset).ToList();
             // After the list is read: retention and compaction remove aborted transactions from it.
             var listedFrom = Math.Max(log.LogStartOffset, KeyBatches.UncompactedFrom(log));
-            var (next, abortedUntil) = (0, -1L);
+            var next = 0;
+            var abortedUntil = -1L;
             foreach (ref var entry in entries.AsSpan(first))
             {
                 while (next < aborted.Count && aborted[next].FirstOffset <= entry.Offset)

@@ -30,7 +30,12 @@ internal sealed class KeyRun : IDisposable
     private readonly Footer _footer;
     private readonly ulong[] _fences;
 
-    private KeyRun(LazyFile file, in Footer footer, ulong[] fences) => (_file, _footer, _fences) = (file, footer, fences);
+    private KeyRun(LazyFile file, in Footer footer, ulong[] fences)
+    {
+        _file = file;
+        _footer = footer;
+        _fences = fences;
+    }
 
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
     public readonly record struct Footer(int Format, Guid TopicId, KeyRange Range, long Count, long Stride, int Fences);
@@ -47,7 +52,8 @@ internal sealed class KeyRun : IDisposable
     public static KeyRun? TryOpen(IDisk disk, string path, Guid topicId)
     {
         using var file = disk.Open(path, FileOpenMode.Read);
-        var (length, footerBytes) = (disk.FileLength(path), Unsafe.SizeOf<Footer>() + sizeof(uint));
+        var length = disk.FileLength(path);
+        var footerBytes = Unsafe.SizeOf<Footer>() + sizeof(uint);
         var tail = new byte[Math.Min(length, (MaxFences * sizeof(ulong)) + footerBytes)];
         if (tail.Length < footerBytes || file.Read(length - tail.Length, tail) < tail.Length) return null;
         var footer = MemoryMarshal.Read<Footer>(tail.AsSpan(^footerBytes));
@@ -108,7 +114,8 @@ internal sealed class KeyRun : IDisposable
 
     private static int CountBefore(ReadOnlySpan<KeyEntry> entries, in KeyEntry target)
     {
-        var (low, high) = (0, entries.Length);
+        var low = 0;
+        var high = entries.Length;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
@@ -121,7 +128,8 @@ internal sealed class KeyRun : IDisposable
     /// <summary>How many fences are below a value, or also equal to it.</summary>
     private int CountFences(ulong value, bool includesEqual)
     {
-        var (low, high) = (0, _fences.Length);
+        var low = 0;
+        var high = _fences.Length;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
@@ -135,10 +143,13 @@ internal sealed class KeyRun : IDisposable
     private long FindPage(in KeyEntry target, Span<byte> buffer)
     {
         var value = target.Hash.High;
-        var (lowFence, highFence) = (Math.Max(0, CountFences(value, includesEqual: false) - 1), CountFences(value, includesEqual: true));
-        var (low, high) = (lowFence * _footer.Stride, Math.Min(Pages, highFence * _footer.Stride) - 1);
+        var lowFence = Math.Max(0, CountFences(value, includesEqual: false) - 1);
+        var highFence = CountFences(value, includesEqual: true);
+        var low = lowFence * _footer.Stride;
+        var high = Math.Min(Pages, highFence * _footer.Stride) - 1;
         double lowValue = _fences[lowFence], highValue = highFence < _fences.Length ? _fences[highFence] : ulong.MaxValue;
-        var (best, loaded) = (low, -1L);
+        var best = low;
+        var loaded = -1L;
         for (var probe = 0; low <= high; probe++)
         {
             var share = probe < GuessedProbes && highValue > lowValue ? Math.Clamp((value - lowValue) / (highValue - lowValue), 0, 1) : 0.5;
@@ -147,12 +158,14 @@ internal sealed class KeyRun : IDisposable
             var entries = EntriesOf(loaded, buffer);
             if (!entries[0].IsBefore(target))
             {
-                (high, highValue) = (loaded - 1, entries[0].Hash.High);
+                high = loaded - 1;
+                highValue = entries[0].Hash.High;
                 continue;
             }
             best = loaded;
             if (!entries[^1].IsBefore(target)) break;
-            (low, lowValue) = (loaded + 1, entries[^1].Hash.High);
+            low = loaded + 1;
+            lowValue = entries[^1].Hash.High;
         }
         if (loaded != best) Read(best, buffer);
         return best;

@@ -307,10 +307,13 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     /// <summary>Members may continue their transaction while the group rebalances: a new assignment waits for open transactions (KIP-447).</summary>
-    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request) =>
-        Validate(request.MemberId, request.GroupInstanceId) is var error and not ErrorCode.None ? error
-        : Generation != request.GenerationIdOrMemberEpoch ? ErrorCode.IllegalGeneration
-        : ErrorCode.None;
+    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
+    {
+        var error = Validate(request.MemberId, request.GroupInstanceId);
+        return error != ErrorCode.None ? error
+            : Generation != request.GenerationIdOrMemberEpoch ? ErrorCode.IllegalGeneration
+            : ErrorCode.None;
+    }
 
     public override void RenewSession(string memberId, in Step step)
     {

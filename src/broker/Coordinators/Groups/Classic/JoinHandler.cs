@@ -175,7 +175,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
 
     private void JoinKnown(ClassicGroup group, in Join join, in Step step)
     {
-        var (memberId, instanceId) = (join.Request.MemberId, join.Request.GroupInstanceId);
+        var memberId = join.Request.MemberId;
+        var instanceId = join.Request.GroupInstanceId;
         // Also accept a member id that the former coordinator issued while the group was forming: no member can hold partitions under it yet, and
         // librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
         if (instanceId is null && (group.PendingJoins.ContainsKey(memberId) || (group.WasForming && !group.HasMember(memberId))))

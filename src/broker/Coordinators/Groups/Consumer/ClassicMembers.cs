@@ -175,7 +175,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         membership.Remove(group, found, step);
         if (version < LeaveIsBatch)
         {
-            (response.ErrorCode, response.Members) = (response.Members[0].ErrorCode, []);
+            response.ErrorCode = response.Members[0].ErrorCode;
+            response.Members = [];
         }
 
         return response;

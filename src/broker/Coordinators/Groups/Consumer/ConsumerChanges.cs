@@ -49,7 +49,8 @@ internal static class ConsumerChanges
 
     public static void WriteEpoch(this ConsumerGroup group, int epoch, long topicsHash, in Step step)
     {
-        (group.Epoch, group.TopicsHash) = (epoch, topicsHash);
+        group.Epoch = epoch;
+        group.TopicsHash = topicsHash;
         group.Moved();
         step.Effects.Append(ConsumerRecords.OfEpoch(group));
     }

@@ -30,14 +30,16 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
             return;
         }
 
-        (group.Epoch, group.TopicsHash) = (recorded.Epoch, recorded.MetadataHash);
+        group.Epoch = recorded.Epoch;
+        group.TopicsHash = recorded.MetadataHash;
         group.Moved();
     }
 
     private static void ApplyAssignment(
         ConsumerGroup group, ConsumerGroupTargetAssignmentMetadataKey key, ConsumerGroupTargetAssignmentMetadataValue? recorded)
     {
-        (group.AssignmentEpoch, group.AssignedAtMs) = (recorded?.AssignmentEpoch ?? 0, recorded?.AssignmentTimestamp ?? 0);
+        group.AssignmentEpoch = recorded?.AssignmentEpoch ?? 0;
+        group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
         group.Moved();
     }
 

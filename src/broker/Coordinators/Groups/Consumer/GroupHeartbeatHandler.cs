@@ -43,7 +43,8 @@ internal sealed class GroupHeartbeatHandler(
             return error;
         }
 
-        (response.MemberId, response.MemberEpoch) = (member.Id, request.MemberEpoch);
+        response.MemberId = member.Id;
+        response.MemberEpoch = request.MemberEpoch;
         if (request.MemberEpoch == ConsumerMember.StaticLeaveEpoch)
         {
             membership.LeaveTemporarily(group, member, step);
@@ -124,7 +125,8 @@ internal sealed class GroupHeartbeatHandler(
         }
 
         membership.RenewSession(group, member, step);
-        (response.MemberId, response.MemberEpoch) = (member.Id, member.Epoch);
+        response.MemberId = member.Id;
+        response.MemberEpoch = member.Epoch;
         response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
         var mayHaveMissedResponse = request.MemberEpoch != former.Epoch || member.State == MemberState.Revoking
             || group.Unconfirmed.Contains(member.Id) || owned?.Equals(member.Share) == false;

@@ -88,7 +88,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
             return false;
         }
 
-        (group.Epoch, group.AssignmentEpoch) = (classic.Generation, classic.Generation);
+        group.Epoch = classic.Generation;
+        group.AssignmentEpoch = classic.Generation;
         foreach (var member in classic.Members)
         {
             if (!EmbeddedProtocol.TryReadSubscription(member.Protocols[0].Metadata, out var subscription)

@@ -58,7 +58,8 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return;
         }
 
-        (response.Type, response.HasMembers) = (group.Type, group.State != GroupState.Empty);
+        response.Type = group.Type;
+        response.HasMembers = group.State != GroupState.Empty;
         foreach (var (name, partitions) in group.Offsets.Topics)
         {
             if (step.Cluster.FindTopic(name) is not { } topic || step.Cluster.Mirrors.Find(topic.Id) is null)

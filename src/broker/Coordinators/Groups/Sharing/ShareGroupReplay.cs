@@ -30,7 +30,8 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
             return;
         }
 
-        (group.Epoch, group.TopicsHash) = (recorded.Epoch, recorded.MetadataHash);
+        group.Epoch = recorded.Epoch;
+        group.TopicsHash = recorded.MetadataHash;
     }
 
     private static void ApplyMember(ShareGroup group, ShareGroupMemberMetadataKey key, ShareGroupMemberMetadataValue? recorded)

@@ -80,7 +80,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             return error;
         }
 
-        (response.MemberId, response.MemberEpoch) = (member.Id, LeaveEpoch);
+        response.MemberId = member.Id;
+        response.MemberEpoch = LeaveEpoch;
         Remove(group, member, step);
         return null;
     }
@@ -135,7 +136,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
 
         RenewSession(group, member, step);
-        (response.MemberId, response.MemberEpoch) = (member.Id, member.Epoch);
+        response.MemberId = member.Id;
+        response.MemberEpoch = member.Epoch;
         response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
         // A member that sends its subscription again, or its previous epoch, has missed a response.
         if (request.SubscribedTopicNames is not null || request.MemberEpoch != former.Epoch || !member.Share.Equals(former.Share))
@@ -200,7 +202,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         if (group.HaveTopicsChanged(step.Cluster, isChanged, out var hash) || isChanged)
         {
-            (group.Epoch, group.TopicsHash) = (group.Epoch + 1, hash);
+            group.Epoch = group.Epoch + 1;
+            group.TopicsHash = hash;
             step.Effects.Append(ShareGroupRecords.OfEpoch(group));
         }
     }

@@ -18,7 +18,8 @@ internal static class StickyTaskAssignor
     {
         // Subtopologies alternate, so that a process that keeps only its first tasks keeps some of each.
         var byState = tasks.OrderBy(task => task.Id.Partition).ThenBy(task => task.Id).ToLookup(task => task.IsStateful, task => task.Id);
-        var (stateful, stateless) = (byState[true], byState[false]);
+        var stateful = byState[true];
+        var stateless = byState[false];
         var processes = members.OrderBy(member => member.Id, StringComparer.Ordinal).GroupBy(member => member.ProcessId, StringComparer.Ordinal)
             .Select(threads => new Place([.. threads])).ToList();
         var targets = new Dictionary<string, TaskSet>(StringComparer.Ordinal);
@@ -46,7 +47,8 @@ internal static class StickyTaskAssignor
     /// <summary>Fills each place up to its exact share of these tasks and those placed before, rounded down or up.</summary>
     private static void PlaceActive(List<TaskId> tasks, List<Place> places)
     {
-        var (count, weight) = ((long)tasks.Count + places.Sum(place => place.Active.Count), places.Sum(place => place.Weight));
+        var count = (long)tasks.Count + places.Sum(place => place.Active.Count);
+        var weight = places.Sum(place => place.Weight);
         long MinTasks(Place place) => count * place.Weight / weight;
         var roundedUp = count - places.Sum(place => Math.Max(MinTasks(place), place.Active.Count));
         bool HasCapacity(Place place) =>

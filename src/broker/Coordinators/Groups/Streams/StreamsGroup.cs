@@ -30,7 +30,12 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     private Endpoints? _endpoints;
 
     public StreamsGroup(string id)
-        : base(id) => (ProtocolType, Epoch, AssignmentEpoch) = (TypeName, FirstEpoch, FirstEpoch);
+        : base(id)
+    {
+        ProtocolType = TypeName;
+        Epoch = FirstEpoch;
+        AssignmentEpoch = FirstEpoch;
+    }
 
     public override string Type => TypeName;
 
@@ -77,7 +82,8 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
         if (_planned is not { } planned || planned.Topology != topology || !ReferenceEquals(planned.Topics, cluster.TopicsByName))
         {
             planned = (topology, cluster.TopicsByName, new TopicPlan(topology, cluster), HashOf(topology.Topics, cluster));
-            (_planned, _endpoints) = (planned, null);
+            _planned = planned;
+            _endpoints = null;
         }
 
         return (planned.Plan, planned.Hash);

@@ -99,7 +99,9 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             return;
         }
 
-        (group.Epoch, group.TopicsHash, group.ValidatedTopologyEpoch) = (recorded.Epoch, recorded.MetadataHash, recorded.ValidatedTopologyEpoch);
+        group.Epoch = recorded.Epoch;
+        group.TopicsHash = recorded.MetadataHash;
+        group.ValidatedTopologyEpoch = recorded.ValidatedTopologyEpoch;
         var copies = recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
         group.StandbyReplicas = int.TryParse(copies, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
     }

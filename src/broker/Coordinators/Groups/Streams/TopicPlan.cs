@@ -28,7 +28,8 @@ internal sealed class TopicPlan
     /// <param name="topology">Must be valid (<see cref="Topology.FindProblem()"/>).</param>
     public TopicPlan(Topology topology, MetadataImage cluster)
     {
-        (_topology, _cluster) = (topology, cluster);
+        _topology = topology;
+        _cluster = cluster;
         if (topology.Parts.SelectMany(part => part.SourceTopics).Where(topic => cluster.FindTopic(topic) is null).ToList() is { Count: > 0 } absent)
         {
             NotReadyReason = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {Summary(absent)}. Create them.");

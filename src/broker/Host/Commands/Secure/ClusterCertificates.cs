@@ -39,9 +39,12 @@ internal sealed class ClusterCertificates : IDisposable
     public static ClusterCertificates Of(string authorityPem, string keyPem)
     {
         var authority = X509Certificate2.CreateFromPem(authorityPem, keyPem);
-        return IsAuthority(authority)
-            ? new(authority)
-            : throw new CryptographicException($"it is the certificate of {authority.Subject}, which cannot issue others.");
+        if (!IsAuthority(authority))
+        {
+            throw new CryptographicException($"it is the certificate of {authority.Subject}, which cannot issue others.");
+        }
+
+        return new(authority);
     }
 
     /// <summary>A key and a certificate for a node, in PEM, valid for two years.</summary>
@@ -78,9 +81,12 @@ internal sealed class ClusterCertificates : IDisposable
     public string HostOf(string pem)
     {
         using var certificate = X509Certificate2.CreateFromPem(pem);
-        return IsAuthority(certificate) || !HasIssued(certificate)
-            ? throw new CryptographicException($"it is the certificate of {certificate.Subject}, and none that this authority has issued for a node.")
-            : certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+        if (IsAuthority(certificate) || !HasIssued(certificate))
+        {
+            throw new CryptographicException($"it is the certificate of {certificate.Subject}, and none that this authority has issued for a node.");
+        }
+
+        return certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
     }
 
     /// <summary>Compares the key ids too, because the authorities of all clusters have the same name.</summary>

@@ -25,7 +25,8 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     /// <param name="number">The node's number, starting at 1.</param>
     public string NodeProperties(int number)
     {
-        var (host, before) = (hosts[number - 1], Before(number - 1));
+        var host = hosts[number - 1];
+        var before = Before(number - 1);
         string At(int port, int step = 1) => $"{new HostPort(host, port + (step * before))}";
         var copies = Math.Min(hosts.Count, 3);
         return $"""

@@ -26,7 +26,12 @@ internal sealed class HoconParser
         _scanner.SkipLines();
         var fields = ReadFields(hasBraces: _scanner.IsAt("{"));
         _scanner.SkipLines();
-        return _scanner.IsAtEnd ? fields : throw Unexpected("The end of the file");
+        if (!_scanner.IsAtEnd)
+        {
+            throw Unexpected("The end of the file");
+        }
+
+        return fields;
     }
 
     private List<Assignment> ReadFields(bool hasBraces)
@@ -193,9 +198,12 @@ internal sealed class HoconParser
         var isOptional = _scanner.TryTake("?");
         _scanner.TakeBlanks();
         var path = ReadPath();
-        return _scanner.TryTake("}")
-            ? new Part.Substitution(start, path, isOptional)
-            : throw new HoconException(start, "This substitution is not closed. A reference to a provider needs quotes: \"${file:PATH:KEY}\".");
+        if (!_scanner.TryTake("}"))
+        {
+            throw new HoconException(start, "This substitution is not closed. A reference to a provider needs quotes: \"${file:PATH:KEY}\".");
+        }
+
+        return new Part.Substitution(start, path, isOptional);
     }
 
     private HoconException Unexpected(string expected) => new(

@@ -53,9 +53,12 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         if (!_values.TryGetValue(field, out var value))
         {
             _resolving.Add(field);
-            value = _resolving.Count <= HoconParser.MaxDepth
-                ? Join(field.Parts, field.Position)
-                : throw new HoconException(field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
+            if (_resolving.Count > HoconParser.MaxDepth)
+            {
+                throw new HoconException(field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
+            }
+
+            value = Join(field.Parts, field.Position);
             _resolving.Remove(field);
             _values[field] = value;
         }
@@ -109,8 +112,11 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
             (Value?)Apply(relevant.TakeWhile(field => !_resolving.Contains(field)), substitution.Position, reports: false),
             (outer, name) => (outer as Value.Object)?.Fields.GetValueOrDefault(name));
         value ??= findVariable(string.Join('.', path)) is { } text ? new Value.Scalar(substitution.Position, text) : null;
-        return value is not null || substitution.IsOptional
-            ? value
-            : throw new HoconException(substitution.Position, "Neither this file nor the environment has a value for this substitution.");
+        if (value is null && !substitution.IsOptional)
+        {
+            throw new HoconException(substitution.Position, "Neither this file nor the environment has a value for this substitution.");
+        }
+
+        return value;
     }
 }

@@ -84,7 +84,12 @@ internal sealed class HoconScanner(string text)
     {
         var start = Position + TripleQuote.Length;
         var end = text.IndexOf(TripleQuote, start, StringComparison.Ordinal);
-        Position = end >= 0 ? end : throw new HoconException(Position, "These triple quotes are not closed.");
+        if (end < 0)
+        {
+            throw new HoconException(Position, "These triple quotes are not closed.");
+        }
+
+        Position = end;
         // Of more than three quotes, the last three end the string.
         TakeWhile(() => Next == '"');
         return text[start..(Position - TripleQuote.Length)];
@@ -110,7 +115,8 @@ internal sealed class HoconScanner(string text)
     private char TakeEscape()
     {
         var start = Position++;
-        if ("\"\\/bfnrt".IndexOf(Next) is var index and >= 0)
+        var index = "\"\\/bfnrt".IndexOf(Next);
+        if (index >= 0)
         {
             Position++;
             return "\"\\/\b\f\n\r\t"[index];

@@ -82,7 +82,8 @@ public static class BalancePlanner
     {
         var replicas = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen);
         var needsRack = map.Spread(replicas) < spread;
-        var (best, bestIsNewRack) = (-1, false);
+        var best = -1;
+        var bestIsNewRack = false;
         foreach (var broker in map.Targets)
         {
             if (replicas.Contains(broker))
@@ -93,7 +94,8 @@ public static class BalancePlanner
             var isNewRack = needsRack && !map.IsOnRackOf(replicas, broker);
             if (best < 0 || (isNewRack && !bestIsNewRack) || (isNewRack == bestIsNewRack && map.Held[broker] < map.Held[best]))
             {
-                (best, bestIsNewRack) = (broker, isNewRack);
+                best = broker;
+                bestIsNewRack = isNewRack;
             }
         }
 

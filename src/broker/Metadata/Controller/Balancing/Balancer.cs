@@ -79,7 +79,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var situation = $"{_cluster} without {string.Join(' ', leaving)}, {goal.Even}";
         if (_situation != situation)
         {
-            (_situation, _nextPlan) = (situation, now);
+            _situation = situation;
+            _nextPlan = now;
             _planned.Clear();
         }
 

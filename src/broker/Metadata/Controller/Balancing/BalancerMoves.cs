@@ -35,7 +35,8 @@ internal sealed class BalancerMoves
     /// <returns>The records that cancel moves that cannot finish, and a log message for each move that was cancelled or redirected.</returns>
     public (List<IMessage> Records, List<string> Notes) Check(MetadataImage image, PartitionChanges changes, TimeSpan now)
     {
-        var (records, notes) = (new List<IMessage>(), new List<string>());
+        var records = new List<IMessage>();
+        var notes = new List<string>();
         foreach (var key in _heldUntil.Where(pair => pair.Value <= now).Select(pair => pair.Key).ToList())
         {
             _heldUntil.Remove(key);

@@ -113,7 +113,8 @@ internal sealed class ReplicaMap
     public void Prefer(Place place, int at)
     {
         var replicas = place.Replicas;
-        var (before, next) = (replicas[0], replicas[at]);
+        var before = replicas[0];
+        var next = replicas[at];
         Array.Copy(replicas, 0, replicas, 1, at);
         replicas[0] = next;
         Preferred[before]--;

@@ -19,7 +19,8 @@ public sealed class ControllerGateway : ReceiveActor
 
     public ControllerGateway(ControllerClient controller, MetadataStore metadata)
     {
-        (_controller, _metadata) = (controller, metadata);
+        _controller = controller;
+        _metadata = metadata;
         Receive<ControllerRequest>(OnRequest);
     }
 

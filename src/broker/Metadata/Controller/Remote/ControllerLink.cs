@@ -37,7 +37,8 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     public ControllerLink(MetadataStore metadata, TimeProvider time)
     {
-        (_metadata, _time) = (metadata, time);
+        _metadata = metadata;
+        _time = time;
         Receive<Ask>(OnAsk);
         Receive<ControllerResponse>(OnResponse);
         Receive<ControllerAt>(at => OnControllerAt(at.Address));

@@ -57,8 +57,11 @@ public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : Se
                 reader.ReadString(compact: false)),
             _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
         };
-        return reader.Failed
-            ? throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes is too short.")
-            : message;
+        if (reader.Failed)
+        {
+            throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes is too short.");
+        }
+
+        return message;
     }
 }

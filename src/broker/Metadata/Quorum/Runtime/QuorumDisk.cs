@@ -76,7 +76,10 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
                     return;
                 }
 
-                (election, _election, _flushing, _flush) = (_election, null, _flush, null);
+                election = _election;
+                _election = null;
+                _flushing = _flush;
+                _flush = null;
                 extent = _extent;
             }
 

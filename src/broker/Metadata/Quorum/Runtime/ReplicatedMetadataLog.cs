@@ -54,7 +54,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private ReplicatedMetadataLog(
         QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random)
     {
-        (_configuration, _log, _transport, _environment) = (configuration, log, transport, environment);
+        _configuration = configuration;
+        _log = log;
+        _transport = transport;
+        _environment = environment;
         _startedMs = environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         _startedAt = environment.Clock.GetTimestamp();
         CommitTimes = new Durations(environment.Clock);
@@ -93,7 +96,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         {
             lock (_lock)
             {
-                var (machine, now) = (_machine, NowMs);
+                var machine = _machine;
+                var now = NowMs;
                 var replicas = machine.Replicas(now);
                 return new QuorumStatus(
                     machine.Role,

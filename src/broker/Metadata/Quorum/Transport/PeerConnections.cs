@@ -34,7 +34,8 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
                 return null;
             }
 
-            var (key, correlation) = (QuorumFrames.KeyOf(request), Interlocked.Increment(ref _correlation));
+            var key = QuorumFrames.KeyOf(request);
+            var correlation = Interlocked.Increment(ref _correlation);
             await stream.WriteAsync(QuorumFrames.Request(key, correlation, request), cancel);
             if (await QuorumFrames.ReadAsync(stream, MaxResponseBytes, cancel) is { } frame
                 && QuorumFrames.TryReadResponse(frame, key, correlation, out var response))

@@ -54,7 +54,8 @@ internal static class QuorumFrames
     public static bool IsFutureApiVersions(byte[] frame, out RequestHeader header)
     {
         var reader = new ProtocolReader(frame);
-        var (key, version) = (reader.ReadInt16(), reader.ReadInt16());
+        var key = reader.ReadInt16();
+        var version = reader.ReadInt16();
         header = new RequestHeader { RequestApiKey = key, RequestApiVersion = 0, CorrelationId = reader.ReadInt32() };
         return !reader.Failed && key == ApiVersionsRequest.ApiKey && version > ApiCatalog.Find(key)!.MaxVersion;
     }
@@ -62,9 +63,11 @@ internal static class QuorumFrames
     /// <summary>False for bytes that are not exactly one request of an API and version that is served here.</summary>
     public static bool TryReadRequest(byte[] frame, [NotNullWhen(true)] out RequestHeader? header, [NotNullWhen(true)] out IRequestMessage? request)
     {
-        (header, request) = (null, null);
+        header = null;
+        request = null;
         var peek = new ProtocolReader(frame);
-        var (key, version) = (peek.ReadInt16(), peek.ReadInt16());
+        var key = peek.ReadInt16();
+        var version = peek.ReadInt16();
         if (peek.Failed || !QuorumApis.Serves(key, version))
         {
             return false;

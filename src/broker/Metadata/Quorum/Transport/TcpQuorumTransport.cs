@@ -38,8 +38,13 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     private long _accepted;
     private Task _accepting = Task.CompletedTask;
 
-    private TcpQuorumTransport(ListeningSockets listener, StreamFactory secure, TimeProvider time, ILogger logger) =>
-        (_listener, _secure, _time, _logger) = (listener, secure, time, logger);
+    private TcpQuorumTransport(ListeningSockets listener, StreamFactory secure, TimeProvider time, ILogger logger)
+    {
+        _listener = listener;
+        _secure = secure;
+        _time = time;
+        _logger = logger;
+    }
 
     public int Port => _listener.EndPoint.Port;
 
