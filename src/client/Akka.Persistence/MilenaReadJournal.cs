@@ -32,9 +32,12 @@ public sealed class MilenaReadJournal :
 
     internal MilenaReadJournal(ExtendedActorSystem system, string journalId)
     {
-        var journal = system.Settings.Config.HasPath(journalId)
-            ? system.Settings.Config.GetConfig(journalId)
-            : throw new ConfigurationException($"The configuration has no journal {journalId}. Add {nameof(MilenaPersistence)}.Configuration to it.");
+        if (!system.Settings.Config.HasPath(journalId))
+        {
+            throw new ConfigurationException($"The configuration has no journal {journalId}. Add {nameof(MilenaPersistence)}.Configuration to it.");
+        }
+
+        var journal = system.Settings.Config.GetConfig(journalId);
         _store = Store.OfPlugin(system, journal);
         _adapters = AkkaPersistence.Instance.Apply(system).AdaptersFor(journalId);
     }

@@ -38,7 +38,12 @@ internal static class PersistenceSection
             { RefreshInterval.Ticks: <= 0 } => "refresh-interval must be above zero",
             _ => null,
         };
-        return problem is null ? options : throw new ConfigurationException($"The setting {path}.{problem}.");
+        if (problem is not null)
+        {
+            throw new ConfigurationException($"The setting {path}.{problem}.");
+        }
+
+        return options;
     }
 
     private static void Apply(Config config, string path, PersistenceOptions options)

@@ -32,7 +32,11 @@ public static class ClientOfSystem
 
     private sealed class ClientSetup : Setup
     {
-        public ClientSetup(string addresses, ClientOptions options) => (Addresses, Options) = (addresses, options);
+        public ClientSetup(string addresses, ClientOptions options)
+        {
+            Addresses = addresses;
+            Options = options;
+        }
 
         public ClientSetup(MilenaClient client) => Client = client;
 
@@ -58,18 +62,24 @@ public static class ClientOfSystem
                 ?? Connect(system, Configured(system)));
         }
 
-        private static ClientSetup Configured(ActorSystem system) => system.Settings.Config.HasPath(HoconSection.Client)
-            ? HoconSection.Read(system, HoconSection.Client, path: null, static section => new ClientSetup(
+        private static ClientSetup Configured(ActorSystem system)
+        {
+            if (!system.Settings.Config.HasPath(HoconSection.Client))
+            {
+                throw new InvalidOperationException(
+                    $"The actor system '{system.Name}' has no Milena client: add one with WithMilenaClient, to the services of the application, "
+                        + $"or as the section {HoconSection.Client} of its configuration.");
+            }
+
+            return HoconSection.Read(system, HoconSection.Client, path: null, static section => new ClientSetup(
                 section.Text("bootstrap.servers")
                     ?? throw new ConfigurationException($"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing."),
                 section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
                 {
                     Security = section.Security(),
                     Producer = section.Apply(KafkaSettings.OfProducer, new ProducerOptions()),
-                }))
-            : throw new InvalidOperationException(
-                $"The actor system '{system.Name}' has no Milena client: add one with WithMilenaClient, to the services of the application, "
-                    + $"or as the section {HoconSection.Client} of its configuration.");
+                }));
+        }
 
         private static MilenaClient Connect(ExtendedActorSystem system, ClientSetup setup)
         {

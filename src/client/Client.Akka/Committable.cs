@@ -20,8 +20,13 @@ public sealed record CommittableMessage<TKey, TValue>(ConsumedRecord<TKey, TValu
 /// <summary>The place of one record in its partition.</summary>
 public sealed record CommittableOffset : ICommittable
 {
-    internal CommittableOffset(PartitionLease lease, long offset, int leaderEpoch, string metadata) =>
-        (Lease, Offset, LeaderEpoch, Metadata) = (lease, offset, leaderEpoch, metadata);
+    internal CommittableOffset(PartitionLease lease, long offset, int leaderEpoch, string metadata)
+    {
+        Lease = lease;
+        Offset = offset;
+        LeaderEpoch = leaderEpoch;
+        Metadata = metadata;
+    }
 
     /// <summary>The partition that the record was read from.</summary>
     public TopicPartition Partition => Lease.Partition;

@@ -44,9 +44,12 @@ internal sealed class HoconSection
     {
         var section = new HoconSection(system, usual, path);
         var result = read(section);
-        return section._unread.Count == 0
-            ? result
-            : throw new ConfigurationException($"Unknown settings: {string.Join(", ", section._unread.Values.Select(entry => entry.Path).Order())}.");
+        if (section._unread.Count != 0)
+        {
+            throw new ConfigurationException($"Unknown settings: {string.Join(", ", section._unread.Values.Select(entry => entry.Path).Order())}.");
+        }
+
+        return result;
     }
 
     /// <summary>A duration above zero, such as <c>500ms</c>.</summary>

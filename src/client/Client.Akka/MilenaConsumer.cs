@@ -48,12 +48,17 @@ public static class MilenaConsumer
     /// The settings have no group, or the partitions are assigned by hand. Only a group can keep an earlier reader from committing too.
     /// </exception>
     public static Source<TransactionalMessage<TKey, TValue>, IConsumerControl> TransactionalSource<TKey, TValue>(
-        ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
-        settings.Group is null || subscription.Partitions is not null
-            ? throw new ArgumentException("A transactional source needs a group, and topics or a pattern whose partitions the group assigns.")
-            : Source.FromGraph(new RecordSource<TKey, TValue, TransactionalMessage<TKey, TValue>>(
-                settings with { Options = settings.Options with { ReadCommitted = true } }, subscription, isCommittable: true,
-                static (lease, record) => new(record, new PartitionOffset(lease, record.Offset, record.LeaderEpoch))));
+        ConsumerSettings<TKey, TValue> settings, Subscription subscription)
+    {
+        if (settings.Group is null || subscription.Partitions is not null)
+        {
+            throw new ArgumentException("A transactional source needs a group, and topics or a pattern whose partitions the group assigns.");
+        }
+
+        return Source.FromGraph(new RecordSource<TKey, TValue, TransactionalMessage<TKey, TValue>>(
+            settings with { Options = settings.Options with { ReadCommitted = true } }, subscription, isCommittable: true,
+            static (lease, record) => new(record, new PartitionOffset(lease, record.Offset, record.LeaderEpoch))));
+    }
 
     /// <summary>Each record is committed before the stream has it: it is processed once, or not at all. A commit for each record is slow.</summary>
     public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(

@@ -61,7 +61,8 @@ public static class MilenaProducer
         FlexiFlow<TKey, TValue, TPassThrough>(
             ProducerSettings<TKey, TValue> settings)
     {
-        var (keys, values) = (settings.Keys ?? Serdes.For<TKey>(), settings.Values ?? Serdes.For<TValue>());
+        var keys = settings.Keys ?? Serdes.For<TKey>();
+        var values = settings.Values ?? Serdes.For<TValue>();
         return Flow.FromGraph(new SendStage<TKey, TValue, TPassThrough>(
             settings.Parallelism, record => (settings.Producer ?? settings.Client.Producer)
                 .SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp)));
@@ -114,7 +115,8 @@ public static class MilenaProducer
             throw new ArgumentException("A transactional sink cannot share a producer. Leave it out of the settings.", nameof(settings));
         }
 
-        var (keys, values) = (settings.Keys ?? Serdes.For<TKey>(), settings.Values ?? Serdes.For<TValue>());
+        var keys = settings.Keys ?? Serdes.For<TKey>();
+        var values = settings.Values ?? Serdes.For<TValue>();
         return Flow.Create<ProducerMessage<TKey, TValue, PartitionOffset>>().GroupedWithin(settings.Parallelism, settings.TransactionInterval)
             .Via(new TransactionStage<TKey, TValue>(() => new(settings.Client, keys, values, transactionalId)))
             .SelectMany(static results => results);

@@ -10,8 +10,12 @@ public sealed record TransactionalMessage<TKey, TValue>(ConsumedRecord<TKey, TVa
 /// <summary>The place of a record that only a transactional sink or flow can commit, together with the records that were made of it.</summary>
 public sealed class PartitionOffset
 {
-    internal PartitionOffset(PartitionLease lease, long offset, int leaderEpoch) =>
-        (Lease, PreviousEndOffset, Next) = (lease, lease.PreviousEndOffset, new(offset + 1, "", leaderEpoch));
+    internal PartitionOffset(PartitionLease lease, long offset, int leaderEpoch)
+    {
+        Lease = lease;
+        PreviousEndOffset = lease.PreviousEndOffset;
+        Next = new(offset + 1, "", leaderEpoch);
+    }
 
     /// <summary>The partition that the record was read from.</summary>
     public TopicPartition Partition => Lease.Partition;

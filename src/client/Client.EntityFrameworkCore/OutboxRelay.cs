@@ -71,7 +71,8 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     /// <returns>False if this relay had nothing to do.</returns>
     private async Task<bool> RoundAsync(TContext database, LaneSender sender, RelayLease lease, CancellationToken stopping)
     {
-        var (table, nowMs) = (database.Table<OutboxRecord>(), database.NowMs());
+        var table = database.Table<OutboxRecord>();
+        var nowMs = database.NowMs();
         // A time beyond the longest wait is from a clock that is ahead, and could hold its rows up for any length of time.
         var latestMs = nowMs + MaxRetryMs;
         var waiting = table.Where(row => row.RetryAtMs > nowMs && row.RetryAtMs <= latestMs);
@@ -131,7 +132,9 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     {
         // Other errors would hit each record of the topic, often after a timeout, and rounds of such records would starve the other topics.
         var holdsTopic = error is TimeoutException || (error is ClientException failure && !LaneSender.IsRejection(failure.Code));
-        var (ids, failures, reason) = (rows.ConvertAll(row => row.Id), rows[0].Failures + 1, error.Message.Shortened(Outbox.MaxErrorCharacters));
+        var ids = rows.ConvertAll(row => row.Id);
+        var failures = rows[0].Failures + 1;
+        var reason = error.Message.Shortened(Outbox.MaxErrorCharacters);
         var waitMs = (long)Math.Min(FirstRetryMs * Math.Pow(2, failures - 1), MaxRetryMs);
         var retryAtMs = database.NowMs() + waitMs;
         NotSent(_logger, ids.Min(), ids.Count - 1, rows[0].Topic, waitMs, holdsTopic ? "topic" : "key", reason);

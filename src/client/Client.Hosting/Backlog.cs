@@ -63,7 +63,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 var lane = _lanes.GetValueOrDefault(record.Partition) ?? (_lanes[record.Partition] = new Lane(record.Partition));
                 var sequence = SequenceOf(lane, record.Read.Key);
                 var entry = new Entry(record, sequence, ++_added) { Since = now };
-                (entry.Place, lane.Bytes) = (lane.Entries.AddLast(entry), lane.Bytes + record.Bytes);
+                entry.Place = lane.Entries.AddLast(entry);
+                lane.Bytes = lane.Bytes + record.Bytes;
                 sequence.Entries.Enqueue(entry);
                 if (sequence.Entries.Count == 1)
                 {
@@ -120,7 +121,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         {
             foreach (var entry in taken)
             {
-                var (sequence, lane) = (entry.Sequence, entry.Sequence.Lane);
+                var sequence = entry.Sequence;
+                var lane = entry.Sequence.Lane;
                 if (entry.Record.IsFinished)
                 {
                     // A batch is finished as a whole, so this entry is the first of its sequence.
@@ -131,7 +133,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 }
                 else if (entry.Record.Attempts > 0)
                 {
-                    (entry.Since, entry.Turn) = (time.GetTimestamp(), ++_added);
+                    entry.Since = time.GetTimestamp();
+                    entry.Turn = ++_added;
                 }
 
                 if (--sequence.Taken == 0)

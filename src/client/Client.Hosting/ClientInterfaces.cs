@@ -20,10 +20,15 @@ public interface IMilenaProducer
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
     /// <exception cref="NotSupportedException">A type has no serde, or the implementation cannot honour the options.</exception>
     Task<RecordPosition> ProduceAsync<TKey, TValue>(
-        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default) =>
-        options is { Partition: null, Timestamp: null, Keys: null, Values: null, DeliverAt: null, ScheduleId: null }
-            ? SendAsync(topic, key, value, options.Headers, cancellation)
-            : throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp, serde or delay. Implement ProduceAsync.");
+        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default)
+    {
+        if (options is not { Partition: null, Timestamp: null, Keys: null, Values: null, DeliverAt: null, ScheduleId: null })
+        {
+            throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp, serde or delay. Implement ProduceAsync.");
+        }
+
+        return SendAsync(topic, key, value, options.Headers, cancellation);
+    }
 }
 
 /// <summary>Reads records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>

@@ -50,7 +50,8 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     {
         var isFault = !Causes.IsOutOfMemory(error);
         (record.Attempts, record.Faults, record.IsAlone) = (record.Attempts + 1, record.Faults + (isFault ? 1 : 0), true);
-        var (original, attempts) = (record.Original, record.Retries + record.Attempts);
+        var original = record.Original;
+        var attempts = record.Retries + record.Attempts;
         var isRetry = !isHopeless && record.Retries < options.RetryTopics.Count;
         var topic = isRetry ? options.RetryTopics[record.Retries].Name
             : isHopeless || record.Retries > 0 || record.Faults >= options.MaxAttempts ? options.DeadLetterTopic

@@ -19,7 +19,10 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
 
     public HandlerRunner(IServiceProvider services, HostedConsumerOptions options, TimeProvider time, ILogger logger)
     {
-        (_services, _options, _time, _logger) = (services, options, time, logger);
+        _services = services;
+        _options = options;
+        _time = time;
+        _logger = logger;
         var interval = options.Consumer.MaxPollInterval < CheckInterval ? options.Consumer.MaxPollInterval : CheckInterval;
         _timer = time.CreateTimer(_ => WarnIfSlow(), null, interval, interval);
     }

@@ -55,7 +55,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     /// <exception cref="NotSupportedException">There is no serde for the keys or the values.</exception>
     public HostedConsumer(ConsumerRegistration<TKey, TValue> registration, IServiceProvider services)
     {
-        (_options, _services) = (registration.Options, services);
+        _options = registration.Options;
+        _services = services;
         _client = ClientServices.ClientOf(services, _options.ClientKey);
         _registration = registration with
         {
@@ -182,7 +183,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     private Task NoteJoinedAsync()
     {
-        (_hasJoined, _readError) = (true, null);
+        _hasJoined = true;
+        _readError = null;
         return Task.CompletedTask;
     }
 

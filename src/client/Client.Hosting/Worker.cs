@@ -51,7 +51,8 @@ internal sealed partial class Worker<TKey, TValue>(
             foreach (var record in records)
             {
                 var (read, error) = await ReadAsync(record, stopping).ConfigureAwait(false);
-                (record.IsAlone, unreadable) = (record.IsAlone || error is not null, error ?? unreadable);
+                record.IsAlone = record.IsAlone || error is not null;
+                unreadable = error ?? unreadable;
                 batch.Add(read!);
             }
 
@@ -99,7 +100,8 @@ internal sealed partial class Worker<TKey, TValue>(
 
     private async Task HandleAsync(List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
     {
-        var (first, began) = (batch[0], time.GetTimestamp());
+        var first = batch[0];
+        var began = time.GetTimestamp();
         using var activity = registration.TakesBatches ? ClientTelemetry.StartProcessing(batch) : first.StartProcessing();
         activity?.SetTag("messaging.consumer.group.name", _group).SetTag("milena.attempt", attempt);
         Exception? error = null;
@@ -125,7 +127,8 @@ internal sealed partial class Worker<TKey, TValue>(
             HandlerContext? context = null;
             foreach (var middleware in scope.GetServices<IConsumerMiddleware>().Reverse())
             {
-                var (known, inner) = (context ??= new HandlerContext(_group, [.. batch.Select(Untyped)], attempt), next);
+                var known = context ??= new HandlerContext(_group, [.. batch.Select(Untyped)], attempt);
+                var inner = next;
                 next = () => middleware.InvokeAsync(known, inner, token);
             }
 

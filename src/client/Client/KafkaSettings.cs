@@ -79,19 +79,34 @@ internal static class KafkaSettings
     private static TimeSpan Time(string text)
     {
         var ms = long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
-        return ms >= 0 ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : throw new FormatException("It must not be negative.");
+        if (ms < 0)
+        {
+            throw new FormatException("It must not be negative.");
+        }
+
+        return TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue));
     }
 
     private static T Name<T>(string text)
-        where T : struct, Enum =>
-        Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase)
-            ? Enum.Parse<T>(text, ignoreCase: true)
-            : throw new FormatException($"It must be one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}.");
+        where T : struct, Enum
+    {
+        if (!Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase))
+        {
+            throw new FormatException($"It must be one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}.");
+        }
+
+        return Enum.Parse<T>(text, ignoreCase: true);
+    }
 
     private static int Choice(string text, params string[] choices)
     {
         var index = Array.FindIndex(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase));
-        return index >= 0 ? index : throw new FormatException($"It must be one of {string.Join(", ", choices)}.");
+        if (index < 0)
+        {
+            throw new FormatException($"It must be one of {string.Join(", ", choices)}.");
+        }
+
+        return index;
     }
 
     private static OffsetReset Reset(string text)

@@ -56,10 +56,13 @@ public sealed class MilenaClient : IAsyncDisposable
                     + "Give those of one kind.");
         }
 
-        return overAkka.TrueForAll(address => address.System == overAkka[0].System)
-            ? new MilenaClient(new ClusterLink(new RemotingTransport(overAkka[0].System),
-                [.. overAkka.Select((address, index) => new BrokerView(-1 - index, address.Host, address.Port))], options ?? new ClientOptions()))
-            : throw new FormatException($"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
+        if (!overAkka.TrueForAll(address => address.System == overAkka[0].System))
+        {
+            throw new FormatException($"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
+        }
+
+        return new MilenaClient(new ClusterLink(new RemotingTransport(overAkka[0].System),
+            [.. overAkka.Select((address, index) => new BrokerView(-1 - index, address.Host, address.Port))], options ?? new ClientOptions()));
     }
 
     /// <summary>Creates a client with a transport of the caller's choice. The client disposes the transport.</summary>
@@ -69,9 +72,12 @@ public sealed class MilenaClient : IAsyncDisposable
     public static MilenaClient Connect(ITransport transport, string addresses, ClientOptions? options = null)
     {
         var brokers = Split(addresses).Select(AddressOf).ToList();
-        return brokers.Count > 0
-            ? new MilenaClient(new ClusterLink(transport, brokers, options ?? new ClientOptions()))
-            : throw new FormatException("There is no address of a broker, such as localhost:9092.");
+        if (brokers.Count <= 0)
+        {
+            throw new FormatException("There is no address of a broker, such as localhost:9092.");
+        }
+
+        return new MilenaClient(new ClusterLink(transport, brokers, options ?? new ClientOptions()));
     }
 
     /// <inheritdoc cref="Connect(ITransport, string, ClientOptions?)"/>

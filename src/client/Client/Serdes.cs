@@ -97,8 +97,15 @@ public static class Serdes
     private static void Put<T>(T number, IBufferWriter<byte> to)
         where T : IBinaryInteger<T> => to.Advance(number.WriteBigEndian(to.GetSpan(number.GetByteCount())));
 
-    private static ReadOnlySpan<byte> Sized(ReadOnlySpan<byte> bytes, int length) =>
-        bytes.Length == length ? bytes : throw new FormatException($"The value has {bytes.Length} bytes, and its type has {length}.");
+    private static ReadOnlySpan<byte> Sized(ReadOnlySpan<byte> bytes, int length)
+    {
+        if (bytes.Length != length)
+        {
+            throw new FormatException($"The value has {bytes.Length} bytes, and its type has {length}.");
+        }
+
+        return bytes;
+    }
 
     /// <summary>Caches the serde of a type, to avoid a dictionary lookup for each record.</summary>
     private static class Kept<T>

@@ -17,7 +17,8 @@ public sealed record ClusterAddress(string System, string Host, int Port)
     /// <exception cref="FormatException">The string is not a valid address.</exception>
     public static ClusterAddress Parse(string text)
     {
-        var (at, colon) = (text.IndexOf('@'), text.LastIndexOf(':'));
+        var at = text.IndexOf('@');
+        var colon = text.LastIndexOf(':');
         return text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
             && at > Scheme.Length
             && colon > at + 1

@@ -43,7 +43,8 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
                 throw new InvalidDataException($"The node announces a response of {_length} bytes.");
             }
 
-            (_sizeFilled, _filled) = (0, 0);
+            _sizeFilled = 0;
+            _filled = 0;
             _frame = BytePool.Rent(Math.Min(_length, TrustedBytes));
         }
 

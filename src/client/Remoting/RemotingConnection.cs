@@ -67,10 +67,15 @@ internal sealed class RemotingConnection : IBrokerConnection
     }
 
     /// <inheritdoc/>
-    public short VersionOf(ApiKey key) =>
-        _versions.TryFind(key, out var version)
-            ? version
-            : throw new NotSupportedException($"The node does not serve {key} in a version that this client knows.");
+    public short VersionOf(ApiKey key)
+    {
+        if (!_versions.TryFind(key, out var version))
+        {
+            throw new NotSupportedException($"The node does not serve {key} in a version that this client knows.");
+        }
+
+        return version;
+    }
 
     /// <inheritdoc/>
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)

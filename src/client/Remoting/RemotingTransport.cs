@@ -28,8 +28,11 @@ public sealed class RemotingTransport : ITransport
 
     /// <summary>Works with an actor system of its own, which is made with the first connection and ends with the transport.</summary>
     /// <param name="systemName">The name of the nodes' actor system.</param>
-    public RemotingTransport(string systemName = DefaultSystemName, SessionSettings? settings = null) =>
-        (_systemName, _settings) = (systemName, settings ?? new SessionSettings());
+    public RemotingTransport(string systemName = DefaultSystemName, SessionSettings? settings = null)
+    {
+        _systemName = systemName;
+        _settings = settings ?? new SessionSettings();
+    }
 
     /// <summary>
     /// Works with the application's actor system, which it leaves running. Its configuration needs Akka.Remote and
@@ -89,7 +92,12 @@ public sealed class RemotingTransport : ITransport
         try
         {
             var addresses = await Dns.GetHostAddressesAsync(host, AddressFamily.InterNetwork, cancellation).ConfigureAwait(false);
-            return addresses.Length > 0 ? addresses : throw new IOException($"'{host}' has no IPv4 address, which Akka remoting needs.");
+            if (addresses.Length <= 0)
+            {
+                throw new IOException($"'{host}' has no IPv4 address, which Akka remoting needs.");
+            }
+
+            return addresses;
         }
         catch (SocketException e)
         {

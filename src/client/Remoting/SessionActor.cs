@@ -23,7 +23,10 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     public SessionActor(RemotingConnection connection, IReadOnlyList<Address> candidates, SessionSettings settings)
     {
-        (_connection, _candidates, _settings, _credit) = (connection, candidates, settings, new IncomingCredit(settings.Window));
+        _connection = connection;
+        _candidates = candidates;
+        _settings = settings;
+        _credit = new IncomingCredit(settings.Window);
         Become(Opening);
     }
 
@@ -70,7 +73,8 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Receive<AskAgain>(_ => Ask());
         Receive<SessionOpened>(opened =>
         {
-            var (session, self) = (Sender, Self);
+            var session = Sender;
+            var self = Self;
             var requests = new OutgoingPieces(piece => session.Tell(piece, self), opened.Window);
             Timers.CancelAll();
             Timers.StartPeriodicTimer(Check.Instance, Check.Instance, _settings.SignOfLife);

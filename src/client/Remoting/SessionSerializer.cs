@@ -92,8 +92,11 @@ public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWi
             Ended => new SessionEnded(reader.ReadString(compact: false)),
             _ => new UnknownMessage(manifest),
         };
-        return reader.Failed || message is null
-            ? throw new SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.")
-            : message;
+        if (reader.Failed || message is null)
+        {
+            throw new SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
+        }
+
+        return message;
     }
 }

@@ -194,13 +194,25 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has asked.</summary>
     internal MetadataImage? MetadataOf(int node) => NodeOf(node).Running?.Metadata.Current;
 
-    private static string UrlOf(int port, string option) => port > 0
-        ? $"http://127.0.0.1:{port}"
-        : throw new InvalidOperationException($"This broker was started without it. Set {nameof(TestBrokerOptions)}.{option} to true.");
+    private static string UrlOf(int port, string option)
+    {
+        if (port <= 0)
+        {
+            throw new InvalidOperationException($"This broker was started without it. Set {nameof(TestBrokerOptions)}.{option} to true.");
+        }
 
-    private TestNode NodeOf(int id) => id >= 1 && id <= _nodes.Count
-        ? _nodes[id - 1]
-        : throw new ArgumentOutOfRangeException(nameof(id), id, $"The nodes have the ids from 1 to {_nodes.Count}.");
+        return $"http://127.0.0.1:{port}";
+    }
+
+    private TestNode NodeOf(int id)
+    {
+        if (id < 1 || id > _nodes.Count)
+        {
+            throw new ArgumentOutOfRangeException(nameof(id), id, $"The nodes have the ids from 1 to {_nodes.Count}.");
+        }
+
+        return _nodes[id - 1];
+    }
 
     private InProcessListener? Find(string host, int port) => _nodes.Find(node => node.Port == port)?.InProcess;
 }

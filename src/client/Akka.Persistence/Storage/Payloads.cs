@@ -61,8 +61,11 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
 
         var serializerId = record.Headers.Number(Headers.SerializerId)
             ?? throw new SerializationException($"It has neither the header {Headers.TypeName} nor {Headers.SerializerId}.");
-        return options.AkkaSerialization
-            ? system.Serialization.Deserialize(bytes, checked((int)serializerId), record.Headers.Text(Headers.SerializerManifest) ?? "")
-            : throw new SerializationException("It needs Akka's serialization, which is off.");
+        if (!options.AkkaSerialization)
+        {
+            throw new SerializationException("It needs Akka's serialization, which is off.");
+        }
+
+        return system.Serialization.Deserialize(bytes, checked((int)serializerId), record.Headers.Text(Headers.SerializerManifest) ?? "");
     }
 }

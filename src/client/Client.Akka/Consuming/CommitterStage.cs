@@ -27,7 +27,8 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
         public Logic(CommitterStage stage, CommitterSettings settings)
             : base(stage.Shape)
         {
-            (_stage, _settings) = (stage, settings);
+            _stage = stage;
+            _settings = settings;
             SetHandler(stage._in, OnPush, onUpstreamFinish: Commit);
             SetHandler(stage._out, onPull: GiveDone);
         }
@@ -82,7 +83,8 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
                 var batch = CommittableOffsetBatch.Of(_collected);
                 _collected.Clear();
                 CancelTimer(Due);
-                (_isDue, _isCommitting) = (false, true);
+                _isDue = false;
+                _isCommitting = true;
                 _ = CommitAsync(batch);
             }
         }

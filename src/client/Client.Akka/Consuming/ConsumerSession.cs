@@ -47,7 +47,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                 "A source without a group has nowhere to commit to: give the settings a group, or use a plain source.", nameof(settings));
         }
 
-        (_settings, _subscription, _isCommittable) = (settings, subscription, isCommittable);
+        _settings = settings;
+        _subscription = subscription;
+        _isCommittable = isCommittable;
         _shared = isPartitioned ? null : NewInbox();
         _consumer = settings.Client.CreateConsumer(
             settings.Group, settings.Options with { AutoCommitInterval = TimeSpan.Zero }, settings.Keys, settings.Values);
@@ -67,7 +69,10 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     {
         lock (_starting)
         {
-            (_decider, _log, _opened, _stop) = (attributes.GetDecider(), log, opened, stop);
+            _decider = attributes.GetDecider();
+            _log = log;
+            _opened = opened;
+            _stop = stop;
             _reading = SupervisedLoop.Ends(Fail).Start(ReadAsync, _stopping.Token);
             if (_isStopped)
             {
@@ -249,7 +254,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
         foreach (var partition in partitions)
         {
-            var (lease, inbox) = (new PartitionLease(partition, this), _shared ?? NewInbox());
+            var lease = new PartitionLease(partition, this);
+            var inbox = _shared ?? NewInbox();
             _leases[partition] = (lease, inbox);
             inbox.Open(lease);
             if (_isEnding)

@@ -54,7 +54,8 @@ internal abstract class SourceLogic<TOut> : OutGraphStageLogic
     protected SourceLogic(SourceShape<TOut> shape, Action<Exception?> ended)
         : base(shape)
     {
-        (Out, _ended) = (shape.Outlet, ended);
+        Out = shape.Outlet;
+        _ended = ended;
         SetHandler(Out, this);
     }
 

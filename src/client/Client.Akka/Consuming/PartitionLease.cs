@@ -89,7 +89,8 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
                 return false;
             }
 
-            (PreviousEndOffset, _given) = (_given, offset + 1);
+            PreviousEndOffset = _given;
+            _given = offset + 1;
             return true;
         }
     }

@@ -106,7 +106,9 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
                 return;
             }
 
-            (_isEnded, _error, _isDropped) = (true, _error ?? error, error is null);
+            _isEnded = true;
+            _error = _error ?? error;
+            _isDropped = error is null;
             _capacityFreed.Release();
         }
 
@@ -159,7 +161,9 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
                 return false;
             }
 
-            (_lease, _current, _next) = (run.Lease, run.Records, 0);
+            _lease = run.Lease;
+            _current = run.Records;
+            _next = 0;
             _waiting -= run.Records.Count;
             if (IsFull)
             {

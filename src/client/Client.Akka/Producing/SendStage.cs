@@ -36,7 +36,10 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
             Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send, Decider decider)
             : base(stage.Shape)
         {
-            (_stage, _parallelism, _send, _decider) = (stage, parallelism, send, decider);
+            _stage = stage;
+            _parallelism = parallelism;
+            _send = send;
+            _decider = decider;
             SetHandler(stage._in, OnPush, onUpstreamFinish: Give);
             SetHandler(stage._out, onPull: Give);
         }
@@ -103,8 +106,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
         public Sending(ProducerMessage<TKey, TValue, TPassThrough> message, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
         {
-            (_message, _records, _positions) =
-                (message, new ValueTask<RecordPosition>[message.Records.Count], new RecordPosition[message.Records.Count]);
+            _message = message;
+            _records = new ValueTask<RecordPosition>[message.Records.Count];
+            _positions = new RecordPosition[message.Records.Count];
             for (var i = 0; i < _records.Length; i++)
             {
                 try

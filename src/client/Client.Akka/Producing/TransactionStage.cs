@@ -27,7 +27,8 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
         public Logic(TransactionStage<TKey, TValue> stage, TransactionWriter<TKey, TValue> writer)
             : base(stage.Shape)
         {
-            (_stage, _writer) = (stage, writer);
+            _stage = stage;
+            _writer = writer;
             SetHandler(stage._in, OnPush, onUpstreamFinish: CompleteIfDone);
             SetHandler(stage._out, onPull: () => Pull(stage._in));
         }

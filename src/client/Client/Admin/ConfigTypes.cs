@@ -140,7 +140,12 @@ public sealed record ConfigSynonym(string Name, string? Value, ConfigSource Sour
 /// <summary>A change of one setting. The others of its resource stay as they are.</summary>
 public sealed record ConfigChange
 {
-    private ConfigChange(string name, sbyte operation, string? value) => (Name, Operation, Value) = (name, operation, value);
+    private ConfigChange(string name, sbyte operation, string? value)
+    {
+        Name = name;
+        Operation = operation;
+        Value = value;
+    }
 
     /// <summary>The setting's name.</summary>
     public string Name { get; }

@@ -34,7 +34,12 @@ public static class MirrorAdministration
                 .. responses.Take(1).SelectMany(newest => newest.Mirrors).OrderBy(mirror => mirror.Name, StringComparer.Ordinal)
                     .Select(mirror => Combine([.. reports[mirror.Name]])),
             ];
-            return found.Count > 0 || name is null ? found : throw new ClientException(ErrorCode.ResourceNotFound, $"There is no mirror '{name}'.");
+            if (found.Count <= 0 && name is not null)
+            {
+                throw new ClientException(ErrorCode.ResourceNotFound, $"There is no mirror '{name}'.");
+            }
+
+            return found;
         }
 
         /// <summary>Starts a mirror, after a broker has tried its source. Its topics are created a moment later.</summary>
@@ -84,11 +89,17 @@ public static class MirrorAdministration
             AlterAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
     }
 
-    private static AlterMirrorRequest.Setting SettingOf(string name, string? value) => Encoding.UTF8.GetByteCount(value ?? "") <= short.MaxValue
-        ? new() { Name = name, Value = value }
-        : throw new ClientException(
-            ErrorCode.InvalidConfig,
-            $"{name} is longer than {short.MaxValue} bytes. Shorten a list with patterns such as 'orders.*', or divide it among mirrors.");
+    private static AlterMirrorRequest.Setting SettingOf(string name, string? value)
+    {
+        if (Encoding.UTF8.GetByteCount(value ?? "") > short.MaxValue)
+        {
+            throw new ClientException(
+                ErrorCode.InvalidConfig,
+                $"{name} is longer than {short.MaxValue} bytes. Shorten a list with patterns such as 'orders.*', or divide it among mirrors.");
+        }
+
+        return new() { Name = name, Value = value };
+    }
 
     private static async Task<IReadOnlyList<string>> AlterAsync(
         AdminClient admin, string verb, MirrorAction action, string name, IEnumerable<string>? topics, bool validateOnly,

@@ -5,7 +5,11 @@ namespace Milena.Client;
 /// <summary>Which offset of a partition is wanted.</summary>
 public readonly record struct OffsetSpec
 {
-    private OffsetSpec(long timestamp, short firstVersion) => (Timestamp, FirstVersion) = (timestamp, firstVersion);
+    private OffsetSpec(long timestamp, short firstVersion)
+    {
+        Timestamp = timestamp;
+        FirstVersion = firstVersion;
+    }
 
     /// <summary>The first record that is left.</summary>
     public static OffsetSpec Earliest { get; } = new(-2, 1);

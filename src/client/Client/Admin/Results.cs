@@ -7,8 +7,11 @@ namespace Milena.Client;
 public class Results<TKey>
     where TKey : notnull
 {
-    internal Results(IReadOnlyCollection<TKey> succeeded, IReadOnlyDictionary<TKey, ClientException> errors) =>
-        (Succeeded, Errors) = (succeeded, errors);
+    internal Results(IReadOnlyCollection<TKey> succeeded, IReadOnlyDictionary<TKey, ClientException> errors)
+    {
+        Succeeded = succeeded;
+        Errors = errors;
+    }
 
     /// <summary>The entities for which the call has succeeded.</summary>
     public IReadOnlyCollection<TKey> Succeeded { get; }
@@ -42,6 +45,16 @@ public sealed class Results<TKey, TValue> : Results<TKey>
     /// <summary>The response for one entity.</summary>
     /// <exception cref="ClientException">This entity failed.</exception>
     /// <exception cref="KeyNotFoundException">The call was not about it.</exception>
-    public TValue this[TKey key] =>
-        Errors.TryGetValue(key, out var error) ? throw new ClientException(error.Code, error.Message, error) : Values[key];
+    public TValue this[TKey key]
+    {
+        get
+        {
+            if (Errors.TryGetValue(key, out var error))
+            {
+                throw new ClientException(error.Code, error.Message, error);
+            }
+
+            return Values[key];
+        }
+    }
 }

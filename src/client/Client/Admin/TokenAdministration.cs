@@ -117,7 +117,13 @@ public static class TokenAdministration
                 cancellation);
     }
 
-    private static (string Type, string Name) NameOf(string principal) => principal.StartsWith(UserPrefix, StringComparison.Ordinal)
-        ? ("User", principal[UserPrefix.Length..])
-        : throw new ArgumentException($"'{principal}' is no principal, such as User:alice.", nameof(principal));
+    private static (string Type, string Name) NameOf(string principal)
+    {
+        if (!principal.StartsWith(UserPrefix, StringComparison.Ordinal))
+        {
+            throw new ArgumentException($"'{principal}' is no principal, such as User:alice.", nameof(principal));
+        }
+
+        return ("User", principal[UserPrefix.Length..]);
+    }
 }

@@ -351,7 +351,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             var underWay = _refreshing is { IsCompleted: false } ? _refreshing : Task.CompletedTask;
             if (underWay.IsCompleted || (isWhole && !_isRefreshingWhole))
             {
-                (_refreshing, _isRefreshingWhole) = (FetchMetadataAsync(underWay, isWhole), isWhole);
+                _refreshing = FetchMetadataAsync(underWay, isWhole);
+                _isRefreshingWhole = isWhole;
             }
 
             refreshing = _refreshing!;

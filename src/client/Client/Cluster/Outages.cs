@@ -88,7 +88,8 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
         {
             if (_away.Remove(Math.Max(broker.Id, Bootstrap), out var outage) && outage.Message is not null)
             {
-                var (address, seconds) = (AddressOf(broker), time.GetElapsedTime(outage.Since).TotalSeconds);
+                var address = AddressOf(broker);
+                var seconds = time.GetElapsedTime(outage.Since).TotalSeconds;
                 Back(logger, address, seconds);
             }
         }

@@ -28,7 +28,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
     internal Consumer(ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        (_cluster, _options, _decoder) = (cluster, options, new FetchedRecordReader<TKey, TValue>(keys, values));
+        _cluster = cluster;
+        _options = options;
+        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
         _core = new ConsumerCore(cluster, group, options);
         _read = Read;
     }
@@ -317,7 +319,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>
     /// The offset of the next record to read from a partition. Null while it is being looked up; it is known at the latest with the first record.
     /// </summary>
-    public long? Position(TopicPartition partition) => Find(partition).ReturnedOffset is var offset and >= 0 ? offset : null;
+    public long? Position(TopicPartition partition)
+    {
+        var offset = Find(partition).ReturnedOffset;
+        return offset >= 0 ? offset : null;
+    }
 
     /// <summary>
     /// How many offsets lie between the next record and the end of the partition, as of the last response; null before there is one.
@@ -411,7 +417,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
                 {
                     // Move past the unreadable record and set HasGiven again: since the batch was returned, a transaction may have taken the
                     // position before this record.
-                    (position.ReturnedOffset, position.HasGiven) = (unreadable.Error.NextOffset, true);
+                    position.ReturnedOffset = unreadable.Error.NextOffset;
+                    position.HasGiven = true;
                     _delivered.Add(position);
                 }
 
@@ -475,7 +482,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         finally
         {
-            (position.ReturnedOffset, position.ReturnedEpoch) = (current.NextOffset, current.LeaderEpoch);
+            position.ReturnedOffset = current.NextOffset;
+            position.ReturnedEpoch = current.LeaderEpoch;
             if (_delivered.Count == 0 || _delivered[^1] != position)
             {
                 _delivered.Add(position);

@@ -18,7 +18,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
     {
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(TimestampMsOf(header, record));
         var headers = RecordHeaders.Of(record);
-        var (ofKey, ofValue) = (new RecordPart(partition.Topic, isKey: true, headers), new RecordPart(partition.Topic, isKey: false, headers));
+        var ofKey = new RecordPart(partition.Topic, isKey: true, headers);
+        var ofValue = new RecordPart(partition.Topic, isKey: false, headers);
         preparing = Preparation.Both(
             record.HasKey && _keysOfRecords is not null ? Preparation.OfReading(record.Key, _keysOfRecords, ofKey) : null,
             record.HasValue && _valuesOfRecords is not null ? Preparation.OfReading(record.Value, _valuesOfRecords, ofValue) : null);

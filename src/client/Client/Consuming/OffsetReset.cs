@@ -14,7 +14,11 @@ public readonly record struct OffsetReset
     private readonly Kind _kind;
     private readonly TimeSpan _age;
 
-    private OffsetReset(Kind kind, TimeSpan age = default) => (_kind, _age) = (kind, age);
+    private OffsetReset(Kind kind, TimeSpan age = default)
+    {
+        _kind = kind;
+        _age = age;
+    }
 
     /// <summary>At the first record that there is.</summary>
     public static OffsetReset Earliest { get; } = new(Kind.Earliest);

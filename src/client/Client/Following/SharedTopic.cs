@@ -147,7 +147,9 @@ internal sealed class SharedTopic(
     /// <summary>Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts again.</summary>
     private async Task FollowAsync()
     {
-        var (admin, name, former) = (client.Admin, following.Topic, _follower?.TopicId);
+        var admin = client.Admin;
+        var name = following.Topic;
+        var former = _follower?.TopicId;
         var topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
         if (topic is null)
         {

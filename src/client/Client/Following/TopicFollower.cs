@@ -33,7 +33,10 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// <param name="formerId">The deleted topic of this name, which brokers that lag behind may still report.</param>
     public TopicFollower(MilenaClient client, FollowOptions<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
     {
-        (_client, _following, TopicId, _formerId) = (client, following, topicId, formerId);
+        _client = client;
+        _following = following;
+        TopicId = topicId;
+        _formerId = formerId;
         _consumer = client.CreateConsumer<TKey, byte[]>(options: Reading);
         Include(partitions);
         _running = (following.Failed is null ? SupervisedLoop.Ends(End) : following.Retrying.Unless(e => e is TopicReplacedException, End))
@@ -153,7 +156,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
                 Move(positions);
             }
 
-            (_batch, _applied) = (null, 0);
+            _batch = null;
+            _applied = 0;
         }
     }
 

@@ -29,9 +29,12 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
                 Records = new Records(batch),
             };
             var result = await sender.SendAsync(append, token).ConfigureAwait(false);
-            return result.ErrorCode == KeyIndexes.Conflict
-                ? throw new VersionConflictException(topic, expectedVersion, result.Version)
-                : (result.ErrorCode, result.ErrorMessage, result.Version);
+            if (result.ErrorCode == KeyIndexes.Conflict)
+            {
+                throw new VersionConflictException(topic, expectedVersion, result.Version);
+            }
+
+            return (result.ErrorCode, result.ErrorMessage, result.Version);
         },
         cancellation);
 
@@ -41,10 +44,12 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         request.Key,
         async (topicId, partition, token) =>
         {
-            (request.TopicId, request.PartitionIndex) = (topicId, partition.Index);
+            request.TopicId = topicId;
+            request.PartitionIndex = partition.Index;
             var response = await cluster.RequestAsync<ReadKeyResponse>(partition.Leader, ConnectionUse.KeyReads, ApiKey.ReadKey, request, token)
                 .ConfigureAwait(false);
-            var (error, message) = (response.Message.ErrorCode, response.Message.ErrorMessage);
+            var error = response.Message.ErrorCode;
+            var message = response.Message.ErrorMessage;
             if (error != ErrorCode.None)
             {
                 response.Dispose();

@@ -127,7 +127,8 @@ public sealed class KeyClient
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length));
         var request = new ReadKeyRequest { Key = keyBytes, FromVersion = fromVersion, MaxRecords = maxRecords, MaxBytes = PageBytes };
         using var response = await _calls.ReadAsync(topic, request, cancellation).ConfigureAwait(false);
-        var (found, partition) = (response.Message, new TopicPartition(topic, request.PartitionIndex));
+        var found = response.Message;
+        var partition = new TopicPartition(topic, request.PartitionIndex);
         var records = new List<ConsumedRecord<TKey, TValue>>(found.Records.Count);
         while (records.Count < found.Records.Count)
         {

@@ -21,8 +21,12 @@ internal readonly ref struct OutgoingRecord
     {
         Key = key;
         Value = value;
-        (HasKey, HasValue) = (hasKey, hasValue);
-        (Headers, Partition, TimestampMs, IsPosted) = (headers, partition, timestampMs, isPosted);
+        HasKey = hasKey;
+        HasValue = hasValue;
+        Headers = headers;
+        Partition = partition;
+        TimestampMs = timestampMs;
+        IsPosted = isPosted;
         var bytes = OverheadBytes + (long)key.Length + value.Length;
         foreach (var header in headers ?? [])
         {

@@ -96,7 +96,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             if (_open is { } open && !HasCapacity(open, record.Bytes))
             {
                 _full.Enqueue(open);
-                (closed, _open) = (open, null);
+                closed = open;
+                _open = null;
             }
 
             isNewBatch = _open is null;
@@ -255,7 +256,9 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         lock (_lock)
         {
             Producer = producer;
-            (_needsSequences, _isKnown, _nextSequence) = (false, false, 0);
+            _needsSequences = false;
+            _isKnown = false;
+            _nextSequence = 0;
             foreach (var batch in _retries)
             {
                 batch.Place = -1;

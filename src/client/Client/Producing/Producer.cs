@@ -20,7 +20,8 @@ public sealed partial class Producer : IAsyncDisposable
 
     internal Producer(ClusterLink cluster, ProducerOptions options)
     {
-        (_cluster, _options) = (cluster, options);
+        _cluster = cluster;
+        _options = options;
         _scheduleTargets = new ScheduleTargets(cluster);
         if (_options.Idempotent && _options.Acks != -1)
         {
@@ -37,10 +38,13 @@ public sealed partial class Producer : IAsyncDisposable
 
         if (_options is { TransactionalId: { } id })
         {
-            _transactions = _options.Idempotent && id.Length > 0
-                ? new TransactionalId(cluster, id, _options.TransactionTimeout)
-                : throw new ArgumentException(
+            if (!_options.Idempotent || id.Length <= 0)
+            {
+                throw new ArgumentException(
                     $"A {nameof(ProducerOptions.TransactionalId)} is not empty, and needs {nameof(ProducerOptions.Idempotent)}.");
+            }
+
+            _transactions = new TransactionalId(cluster, id, _options.TransactionTimeout);
         }
 
         _memory = new MemoryBudget(_options.BufferBytes, cluster.Options.Memory?.Open("The producer"));

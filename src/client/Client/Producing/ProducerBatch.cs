@@ -27,7 +27,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <param name="capacity">Bytes that it is expected to have before compression.</param>
     public ProducerBatch(TopicPartition partition, ProducerOptions options, long createdAt, int capacity)
     {
-        (_partition, _options, CreatedAt) = (partition, options, createdAt);
+        _partition = partition;
+        _options = options;
+        CreatedAt = createdAt;
         _builder = new RecordBatchBuilder(capacity)
         {
             Codec = options.Compression,
@@ -124,7 +126,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
         var half = Records / 2;
-        var (first, second) = (Part(place => place < half), Part(place => place >= half));
+        var first = Part(place => place < half);
+        var second = Part(place => place >= half);
         (first.Memory, second.Memory) = (Memory, 0);
         first.BaseSequence = BaseSequence;
         second.BaseSequence = BaseSequence < 0 ? -1 : RecordBatchHeader.AddSequence(BaseSequence, half);
@@ -137,7 +140,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public ProducerBatch FailSome(IReadOnlyDictionary<int, ClientException> failures)
     {
         var others = Part(place => !failures.ContainsKey(place));
-        (others.Memory, others.BaseSequence) = (Memory, BaseSequence);
+        others.Memory = Memory;
+        others.BaseSequence = BaseSequence;
         foreach (var (place, failure) in failures)
         {
             Take(new BatchPart(place, 1, -1, failure));
@@ -211,7 +215,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     private BatchPart PartOf(short token)
     {
         var parts = _written.Task.GetAwaiter().GetResult();
-        var (from, to) = (0, parts.Length - 1);
+        var from = 0;
+        var to = parts.Length - 1;
         while (from < to)
         {
             var middle = (from + to + 1) / 2;

@@ -32,11 +32,14 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
         var resource = ConfigResource.Topic(topic);
         var configs = await new AdminClient(cluster).DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cluster.Closing)
             .ConfigureAwait(false);
-        return configs[resource].GetValueOrDefault(Schedules.TargetSetting)?.Value is { Length: > 0 } target
-            ? target
-            : throw new ClientException(
+        if (configs[resource].GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 } target)
+        {
+            throw new ClientException(
                 ErrorCode.InvalidTopicException,
                 $"The topic '{topic}' is no schedule topic, and would not delay the record. Send it to a topic that was created with "
                     + $"{Schedules.TargetSetting}={topic}.");
+        }
+
+        return target;
     }
 }

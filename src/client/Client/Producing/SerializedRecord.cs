@@ -16,8 +16,13 @@ internal readonly ref struct SerializedRecord
     private readonly bool _hasKey;
     private readonly bool _hasValue;
 
-    private SerializedRecord(ArrayBufferWriter<byte> bytes, int keyBytes, bool hasKey, bool hasValue) =>
-        (_bytes, _keyBytes, _hasKey, _hasValue) = (bytes, keyBytes, hasKey, hasValue);
+    private SerializedRecord(ArrayBufferWriter<byte> bytes, int keyBytes, bool hasKey, bool hasValue)
+    {
+        _bytes = bytes;
+        _keyBytes = keyBytes;
+        _hasKey = hasKey;
+        _hasValue = hasValue;
+    }
 
     /// <param name="headers">Serdes may change them.</param>
     public static SerializedRecord Of<TKey, TValue>(

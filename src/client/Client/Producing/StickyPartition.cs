@@ -15,7 +15,8 @@ internal sealed class StickyPartition
     {
         if (_partition < 0 || topic.Find(_partition) is not { Leader: >= 0 } || IsDone(queueOf(_partition), recordBytes))
         {
-            (_partition, _bytes) = (Choose(topic, queueOf), 0);
+            _partition = Choose(topic, queueOf);
+            _bytes = 0;
         }
 
         _bytes += recordBytes;
@@ -32,7 +33,8 @@ internal sealed class StickyPartition
     {
         var partitions = topic.Partitions;
         Span<int> waiting = partitions.Length <= 256 ? stackalloc int[partitions.Length] : new int[partitions.Length];
-        var (max, led) = (0, 0);
+        var max = 0;
+        var led = 0;
         for (var i = 0; i < partitions.Length; i++)
         {
             waiting[i] = partitions[i].Leader < 0 ? -1 : queueOf(i)?.Waiting ?? 0;

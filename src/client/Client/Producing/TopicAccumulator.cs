@@ -199,7 +199,12 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         var count = view.Partitions.Length;
         var partition = record.Partition ?? options.Partitioner(topic, record.Key, record.HasKey, count)
             ?? _sticky.Next(view, record.Bytes, _queues.GetValueOrDefault);
-        return partition >= 0 && partition < count ? partition : throw UnknownPartition(view, partition);
+        if (partition < 0 || partition >= count)
+        {
+            throw UnknownPartition(view, partition);
+        }
+
+        return partition;
     }
 
     private ClientException UnknownPartition(TopicView view, int partition) => new(

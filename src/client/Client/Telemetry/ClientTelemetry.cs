@@ -155,7 +155,8 @@ public static class ClientTelemetry
             {
                 if (position.Lag is { } lag)
                 {
-                    var (topic, index) = (position.Partition.Topic, position.Partition.Partition.ToString(CultureInfo.InvariantCulture));
+                    var topic = position.Partition.Topic;
+                    var index = position.Partition.Partition.ToString(CultureInfo.InvariantCulture);
                     KeyValuePair<string, object?>[] all = [.. tags, new(Destination, topic), new(Partition, index)];
                     yield return new Measurement<long>(lag, all);
                 }

@@ -58,7 +58,8 @@ internal sealed class InstanceLifecycle
             : "Run has ended.";
         Kill();
 
-        var (ending, began) = (EndAsync(), TimeProvider.System.GetTimestamp());
+        var ending = EndAsync();
+        var began = TimeProvider.System.GetTimestamp();
         while (await Task.WhenAny(ending, Task.Delay(BetweenLeaps)).ConfigureAwait(false) != ending)
         {
             timers.Advance(Leap);

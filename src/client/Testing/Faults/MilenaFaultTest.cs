@@ -24,7 +24,8 @@ public sealed class MilenaFaultTest
 
     private MilenaFaultTest(MilenaTestBroker broker, FaultTestOptions options)
     {
-        (_broker, _options) = (broker, options);
+        _broker = broker;
+        _options = options;
         _instances = new Instances(broker, options, Note);
     }
 
@@ -113,7 +114,8 @@ public sealed class MilenaFaultTest
 
     private async Task InflictAsync(PlannedFault fault, CancellationToken ending)
     {
-        var (restarts, life) = (_instances.Restarts, _instances[fault.Instance]);
+        var restarts = _instances.Restarts;
+        var life = _instances[fault.Instance];
         switch (fault.Kind)
         {
             case Fault.InstanceKilled:

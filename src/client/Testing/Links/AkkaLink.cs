@@ -28,7 +28,8 @@ internal sealed class AkkaLink : Transport
         _inner = (Transport)Activator.CreateInstance(inner, system, config)!;
         _link = Links[config.GetString(LinkKey)];
         _log = Logging.GetLogger(system, typeof(AkkaLink));
-        (System, Config) = (system, config);
+        System = system;
+        Config = config;
         _link.Cut += OnCut;
     }
 
@@ -69,7 +70,12 @@ internal sealed class AkkaLink : Transport
         }
 
         var handle = await _inner.Associate(remoteAddress);
-        return TryKeep(handle) ? handle : throw new InvalidAssociationException(CutOff);
+        if (!TryKeep(handle))
+        {
+            throw new InvalidAssociationException(CutOff);
+        }
+
+        return handle;
     }
 
     /// <inheritdoc/>

@@ -34,7 +34,8 @@ internal sealed class FetchSession
             Restart();
         }
 
-        (request.SessionId, request.SessionEpoch) = (_id, _epoch);
+        request.SessionId = _id;
+        request.SessionEpoch = _epoch;
         if (_epoch == First)
         {
             _sent.Clear();
@@ -97,7 +98,8 @@ internal sealed class FetchSession
     {
         if (error == ErrorCode.FetchSessionIdNotFound)
         {
-            (_id, _epoch) = (0, First);
+            _id = 0;
+            _epoch = First;
         }
         else if (error != ErrorCode.None)
         {
@@ -107,7 +109,8 @@ internal sealed class FetchSession
         {
             // Session id 0 means that the broker has no space for a session, so the next request is a full one. The epoch wraps to 1, because
             // 0 starts a new session.
-            (_id, _epoch) = (sessionId, sessionId == 0 ? First : _epoch == int.MaxValue ? 1 : _epoch + 1);
+            _id = sessionId;
+            _epoch = sessionId == 0 ? First : _epoch == int.MaxValue ? 1 : _epoch + 1;
         }
     }
 

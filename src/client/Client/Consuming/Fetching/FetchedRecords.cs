@@ -94,7 +94,8 @@ internal sealed class FetchedRecords(
     public bool TryReadBatch(out RecordBatchHeader header, out ReadOnlyMemory<byte> records)
     {
         var isRead = NextBatch();
-        (header, records) = (_header, _records);
+        header = _header;
+        records = _records;
         _read += records.IsEmpty ? 0 : header.RecordCount;
         return isRead;
     }
@@ -141,7 +142,8 @@ internal sealed class FetchedRecords(
             NextOffset = Math.Max(NextOffset, _header.NextOffset);
         }
 
-        (_records, _at) = (default, 0);
+        _records = default;
+        _at = 0;
         ReleaseUnpacked();
         // The last batch may be incomplete, because the broker cuts the response at its size limit.
         if (RecordBatchHeader.TryRead(_left.Span, out _header) != ErrorCode.None || _header.SizeInBytes > _left.Length)
@@ -156,7 +158,8 @@ internal sealed class FetchedRecords(
         }
         catch (Exception e) when (e is not UnreadableRecordException)
         {
-            (_header, _records) = (default, default);
+            _header = default;
+            _records = default;
             throw;
         }
 
@@ -183,7 +186,12 @@ internal sealed class FetchedRecords(
             var isUnpacked = memory is null
                 ? Compression.TryDecompress(_header.Codec, _records.Span, Compression.MaxDecompressedBound, out _unpacked, out var reason)
                 : memory.TryDecompress(_header.Codec, _records.Span, out _unpacked, out reason);
-            _records = isUnpacked ? _unpacked!.Memory : throw Damaged($"the batch cannot be unpacked: {reason}");
+            if (!isUnpacked)
+            {
+                throw Damaged($"the batch cannot be unpacked: {reason}");
+            }
+
+            _records = _unpacked!.Memory;
         }
     }
 

@@ -43,7 +43,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
         ClusterLink cluster, ConsumerOptions options, int lane,
         Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed, Action news)
     {
-        (_cluster, _options, _news) = (cluster, options, news);
+        _cluster = cluster;
+        _options = options;
+        _news = news;
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
         if (cluster.Options.Memory is { } budget)
@@ -202,7 +204,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
                 return false;
             }
 
-            (position.FetchOffset, position.FetchedEpoch, position.Turn) = (nextOffset, leaderEpoch, ++_turn);
+            position.FetchOffset = nextOffset;
+            position.FetchedEpoch = leaderEpoch;
+            position.Turn = ++_turn;
             position.Waiting++;
             _fetched.AddLast(fetched);
             return true;

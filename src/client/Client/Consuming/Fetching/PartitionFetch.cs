@@ -365,8 +365,8 @@ internal sealed partial class PartitionFetch(
             fetcher.Locked(() =>
             {
                 var time = cluster.Options.Time;
-                (position.Follower, position.FollowerUntil) = (partition.PreferredReadReplica,
-                    time.GetTimestamp() + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency));
+                position.Follower = partition.PreferredReadReplica;
+                position.FollowerUntil = time.GetTimestamp() + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency);
             });
         }
 
@@ -449,7 +449,8 @@ internal sealed partial class PartitionFetch(
         var epoch = -1;
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
         {
-            (from, epoch) = (Math.Max(from, header.NextOffset), header.LeaderEpoch);
+            from = Math.Max(from, header.NextOffset);
+            epoch = header.LeaderEpoch;
             batches = batches[header.SizeInBytes..];
         }
 

@@ -23,7 +23,11 @@ internal sealed class PartitionPosition
     private volatile bool _isPaused;
     private volatile bool _isDropped;
 
-    private PartitionPosition(TopicPartition partition, PositionStage stage) => (Partition, Stage) = (partition, stage);
+    private PartitionPosition(TopicPartition partition, PositionStage stage)
+    {
+        Partition = partition;
+        Stage = stage;
+    }
 
     public TopicPartition Partition { get; }
 
@@ -125,10 +129,13 @@ internal sealed class PartitionPosition
     public static PartitionPosition InPlaceOf(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
-        (position.HasGiven, position.TopicId, position.FormerTopicId) = (before.HasGiven, before.TopicId, before.FormerTopicId);
+        position.HasGiven = before.HasGiven;
+        position.TopicId = before.TopicId;
+        position.FormerTopicId = before.FormerTopicId;
         if (before.ProcessedOffset >= 0 && before.ProcessedOffset < offset.Offset)
         {
-            (position.ProcessedOffset, position.ProcessedEpoch) = (before.ProcessedOffset, before.ProcessedEpoch);
+            position.ProcessedOffset = before.ProcessedOffset;
+            position.ProcessedEpoch = before.ProcessedEpoch;
         }
 
         return position;
@@ -139,17 +146,29 @@ internal sealed class PartitionPosition
         // Move the processed offset only if no returned record is unprocessed. An offset reset must not mark such records as processed.
         if (ProcessedOffset == ReturnedOffset)
         {
-            (ProcessedOffset, ProcessedEpoch) = (offset, epoch);
+            ProcessedOffset = offset;
+            ProcessedEpoch = epoch;
         }
 
-        (FetchOffset, ReturnedOffset) = (offset, offset);
-        (FetchedEpoch, ReturnedEpoch) = (epoch, epoch);
+        FetchOffset = offset;
+        ReturnedOffset = offset;
+        FetchedEpoch = epoch;
+        ReturnedEpoch = epoch;
         CommittedOffset = -1;
         Stage = PositionStage.Known;
     }
 
     /// <summary>Invalidates the offset, so that it is looked up by timestamp.</summary>
-    public void Lose(long timestamp) => (Stage, Timestamp, Follower) = (PositionStage.Timestamp, timestamp, -1);
+    public void Lose(long timestamp)
+    {
+        Stage = PositionStage.Timestamp;
+        Timestamp = timestamp;
+        Follower = -1;
+    }
 
-    public void Processed() => (ProcessedOffset, ProcessedEpoch) = (ReturnedOffset, ReturnedEpoch);
+    public void Processed()
+    {
+        ProcessedOffset = ReturnedOffset;
+        ProcessedEpoch = ReturnedEpoch;
+    }
 }

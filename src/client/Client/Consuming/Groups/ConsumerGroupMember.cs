@@ -43,7 +43,9 @@ internal sealed partial class ConsumerGroupMember(
 
     public async Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
-        (_mustJoin, _topics, _owned) = (false, topics, owned);
+        _mustJoin = false;
+        _topics = topics;
+        _owned = owned;
         // A removed member stays lost until the reader has dropped its positions: other members may have read on.
         if (owned.Count == 0)
         {
@@ -66,7 +68,8 @@ internal sealed partial class ConsumerGroupMember(
             if (!target.IsCompleted)
             {
                 // The group has removed this member. Heartbeats have stopped, so no assignment will arrive: join again in the next round.
-                (_isLost, _mustJoin) = (true, true);
+                _isLost = true;
+                _mustJoin = true;
                 return null;
             }
 
@@ -107,7 +110,8 @@ internal sealed partial class ConsumerGroupMember(
     private async Task SendHeartbeatsAsync()
     {
         var stopping = _leaving.Token;
-        var (reported, interval) = (default(SentState), TimeSpan.Zero);
+        var reported = default(SentState);
+        var interval = TimeSpan.Zero;
         HashSet<(Guid Topic, int Partition)>? accepted = null;
         var reads = pulse.Reads;
         var readAt = cluster.Options.Time.GetTimestamp();
@@ -155,7 +159,8 @@ internal sealed partial class ConsumerGroupMember(
                 else if (isNew)
                 {
                     // Send a full heartbeat next, because the coordinator serves it with the full assignment.
-                    (reported, interval) = (default, cluster.Options.RetryBackoffMax);
+                    reported = default;
+                    interval = cluster.Options.RetryBackoffMax;
                 }
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
@@ -249,7 +254,8 @@ internal sealed partial class ConsumerGroupMember(
     /// <summary>Marks the member as removed from the group. Other members may already read its partitions.</summary>
     private void MarkRemoved()
     {
-        (_generation, _mayBelong) = (MemberGeneration.None, false);
+        _generation = MemberGeneration.None;
+        _mayBelong = false;
         DropAssignment();
     }
 
@@ -260,7 +266,8 @@ internal sealed partial class ConsumerGroupMember(
             _target = NewTarget();
         }
 
-        (_isLost, _mustJoin) = (true, true);
+        _isLost = true;
+        _mustJoin = true;
         notifyReader();
     }
 
@@ -277,7 +284,8 @@ internal sealed partial class ConsumerGroupMember(
             timeout.CancelAfter(CoordinatorConnection.ResponseTimeout);
         }
 
-        (_generation, _mayBelong) = (MemberGeneration.None, false);
+        _generation = MemberGeneration.None;
+        _mayBelong = false;
         try
         {
             var request = new ConsumerGroupHeartbeatRequest

@@ -97,7 +97,8 @@ internal sealed partial class GroupMember(
         }
 
         // Clear the flags now, so that a later request to rejoin causes another round.
-        (_mustJoin, _isLost) = (false, false);
+        _mustJoin = false;
+        _isLost = false;
         try
         {
             for (var attempt = 1; ; attempt++)
@@ -120,7 +121,8 @@ internal sealed partial class GroupMember(
 
                     if (_generation == MemberGeneration.None && owned.Count > 0)
                     {
-                        (_isLost, _mustJoin) = (true, true);
+                        _isLost = true;
+                        _mustJoin = true;
                         return null;
                     }
                 }
@@ -257,7 +259,8 @@ internal sealed partial class GroupMember(
 
     private Task HeartbeatLoopAsync(MemberGeneration place, CancellationToken stopping)
     {
-        var (reads, readAt) = (pulse.Reads, cluster.Options.Time.GetTimestamp());
+        var reads = pulse.Reads;
+        var readAt = cluster.Options.Time.GetTimestamp();
         var pause = options.HeartbeatInterval;
         var retry = cluster.Options.RetryBackoffMax < pause ? cluster.Options.RetryBackoffMax : pause;
         // Retry after every error, because the session expires without heartbeats.
@@ -277,7 +280,8 @@ internal sealed partial class GroupMember(
                 await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(false);
                 if (pulse.IsWaiting || Volatile.Read(ref pulse.Reads) != reads)
                 {
-                    (reads, readAt) = (Volatile.Read(ref pulse.Reads), cluster.Options.Time.GetTimestamp());
+                    reads = Volatile.Read(ref pulse.Reads);
+                    readAt = cluster.Options.Time.GetTimestamp();
                 }
                 else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
                 {
@@ -332,7 +336,8 @@ internal sealed partial class GroupMember(
     private void Lose()
     {
         _generation = MemberGeneration.None;
-        (_isLost, _mustJoin) = (true, true);
+        _isLost = true;
+        _mustJoin = true;
         news();
     }
 

@@ -38,19 +38,22 @@ internal static class GroupMessages
     public static MemberSubscription SubscriptionOf(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
     {
         // Some libraries claim a newer version and leave its fields out. Version 0 is a prefix of all others.
-        return TryRead(subscription, VersionOf(subscription), out var read) || TryRead(subscription, 0, out read)
-            ? new MemberSubscription(memberId, read.Topics)
-            {
-                InstanceId = instanceId,
-                Rack = read.RackId,
-                UserData = read.UserData,
-                Owned =
-                [
-                    .. read.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
-                ],
-                Generation = read.GenerationId,
-            }
-            : throw new InvalidDataException("A member's subscription cannot be read.");
+        if (!TryRead(subscription, VersionOf(subscription), out var read) && !TryRead(subscription, 0, out read))
+        {
+            throw new InvalidDataException("A member's subscription cannot be read.");
+        }
+
+        return new MemberSubscription(memberId, read.Topics)
+        {
+            InstanceId = instanceId,
+            Rack = read.RackId,
+            UserData = read.UserData,
+            Owned =
+            [
+                .. read.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+            ],
+            Generation = read.GenerationId,
+        };
     }
 
     public static byte[] Assignment(IEnumerable<TopicPartition> partitions) => Encode(new ConsumerProtocolAssignment
@@ -76,9 +79,12 @@ internal static class GroupMessages
 
         var version = VersionOf(assignment);
         var reader = new ProtocolReader(assignment[sizeof(short)..]);
-        return ConsumerProtocolAssignment.TryRead(ref reader, Math.Min(version, Version), out var read)
-            ? [.. read.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))]
-            : throw new InvalidDataException("The assignment of the group's leader cannot be read.");
+        if (!ConsumerProtocolAssignment.TryRead(ref reader, Math.Min(version, Version), out var read))
+        {
+            throw new InvalidDataException("The assignment of the group's leader cannot be read.");
+        }
+
+        return [.. read.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))];
     }
 
     private static bool TryRead(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? read)
@@ -87,10 +93,15 @@ internal static class GroupMessages
         return ConsumerProtocolSubscription.TryRead(ref reader, Math.Min(version, Version), out read);
     }
 
-    private static short VersionOf(ReadOnlyMemory<byte> bytes) =>
-        bytes.Length >= sizeof(short)
-            ? BinaryPrimitives.ReadInt16BigEndian(bytes.Span)
-            : throw new InvalidDataException("A message of the group is too short.");
+    private static short VersionOf(ReadOnlyMemory<byte> bytes)
+    {
+        if (bytes.Length < sizeof(short))
+        {
+            throw new InvalidDataException("A message of the group is too short.");
+        }
+
+        return BinaryPrimitives.ReadInt16BigEndian(bytes.Span);
+    }
 
     private static byte[] Encode(IMessage message) => MessageBuffer.Encode(message, Version, prefix: Version);
 }

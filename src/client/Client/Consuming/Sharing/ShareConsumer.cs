@@ -29,8 +29,10 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     internal ShareConsumer(ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        (_reader, _options, _decoder, _read) =
-            (new ShareReader(cluster, group, options), options, new FetchedRecordReader<TKey, TValue>(keys, values), Read);
+        _reader = new ShareReader(cluster, group, options);
+        _options = options;
+        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
+        _read = Read;
     }
 
     /// <summary>The partitions that this consumer reads now. Others may read them too.</summary>

@@ -224,7 +224,8 @@ internal sealed partial class ShareLane(
         lock (_gate)
         {
             var taken = _acknowledgements;
-            (_acknowledgements, _sent) = (new(), taken);
+            _acknowledgements = new();
+            _sent = taken;
             return taken;
         }
     }
@@ -304,7 +305,8 @@ internal sealed partial class ShareLane(
     {
         var lasts = cluster.Options.Time.GetTimestamp()
             + (response.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
-        var (rejected, hasMoved) = (ErrorCode.None, false);
+        var rejected = ErrorCode.None;
+        var hasMoved = false;
         var hasRecords = false;
         foreach (var topic in response.Message.Responses)
         {
@@ -406,7 +408,8 @@ internal sealed partial class ShareLane(
     {
         lock (_gate)
         {
-            (_epoch, _known) = (FirstEpoch, []);
+            _epoch = FirstEpoch;
+            _known = [];
             _session++;
             Complete(responses, reason);
             Complete(_acknowledgements, reason);

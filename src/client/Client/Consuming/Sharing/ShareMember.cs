@@ -104,7 +104,8 @@ internal sealed partial class ShareMember(
                 if (response.Assignment is { } assignment && !await TryAcceptAsync(assignment, stopping).ConfigureAwait(false))
                 {
                     // Join again, because the coordinator then sends the full assignment.
-                    (_epoch, interval) = (JoinEpoch, cluster.Options.RetryBackoffMax);
+                    _epoch = JoinEpoch;
+                    interval = cluster.Options.RetryBackoffMax;
                 }
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })

@@ -27,7 +27,9 @@ internal sealed class ShareReader : IAsyncDisposable
 
     public ShareReader(ClusterLink cluster, string group, ShareConsumerOptions options)
     {
-        (_cluster, _group, _options) = (cluster, group, options);
+        _cluster = cluster;
+        _group = group;
+        _options = options;
         _lane = cluster.OpenLane();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _member = new ShareMember(cluster, new CoordinatorConnection(cluster, group, _lane), _memberId, options.Rack, Assign, Fail);

@@ -11,7 +11,11 @@ public sealed class Transaction : IAsyncDisposable
     private readonly TransactionalId _id;
     private readonly long _begun = Stopwatch.GetTimestamp();
 
-    internal Transaction(Producer producer, TransactionalId id) => (_producer, _id) = (producer, id);
+    internal Transaction(Producer producer, TransactionalId id)
+    {
+        _producer = producer;
+        _id = id;
+    }
 
     /// <summary>
     /// Adds a consumer's positions to the transaction. The records that it has returned then count as processed atomically with the
@@ -29,8 +33,12 @@ public sealed class Transaction : IAsyncDisposable
     public Task AddPositionsAsync<TKey, TValue>(Consumer<TKey, TValue> consumer, CancellationToken cancellation = default)
     {
         _id.Check(this);
-        return consumer.GroupMetadata is null ? throw new InvalidOperationException("The consumer has no group to commit offsets for.")
-            : consumer.AddToTransactionAsync(_id, this, _begun, cancellation);
+        if (consumer.GroupMetadata is null)
+        {
+            throw new InvalidOperationException("The consumer has no group to commit offsets for.");
+        }
+
+        return consumer.AddToTransactionAsync(_id, this, _begun, cancellation);
     }
 
     /// <summary>

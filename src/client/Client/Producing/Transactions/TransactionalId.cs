@@ -86,7 +86,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 var identity = await TakeOverAsync(cancellation).ConfigureAwait(false);
                 lock (_lock)
                 {
-                    (_identity, _isUncertain) = (identity, false);
+                    _identity = identity;
+                    _isUncertain = false;
                 }
             }
 
@@ -98,7 +99,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             _requestedOutcomes.Clear();
             lock (_lock)
             {
-                (_failure, _hasContent, _isEnding, _isDropping) = (null, false, false, false);
+                _failure = null;
+                _hasContent = false;
+                _isEnding = false;
+                _isDropping = false;
                 return _open = new Transaction(producer, this);
             }
         }
@@ -171,7 +175,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         lock (_lock)
         {
             Check(transaction);
-            (_isEnding, _isDropping) = (true, true);
+            _isEnding = true;
+            _isDropping = true;
         }
     }
 
@@ -187,7 +192,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
             // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if another
             // producer has the id by then.
-            (_open, _isUncertain) = (null, true);
+            _open = null;
+            _isUncertain = true;
         }
 
         NotAborted(_logger, name, reason.Message);
@@ -225,8 +231,13 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 var rejected = response.Message.Topics.SelectMany(topic => topic.Partitions)
                     .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
-                return rejected is null ? true : throw new ClientException(
-                    rejected.ErrorCode, $"The group '{coordinator.Group}' takes no offsets from the transaction: {rejected.ErrorCode}.");
+                if (rejected is not null)
+                {
+                    throw new ClientException(
+                        rejected.ErrorCode, $"The group '{coordinator.Group}' takes no offsets from the transaction: {rejected.ErrorCode}.");
+                }
+
+                return true;
             },
             cancellation).ConfigureAwait(false);
     }
@@ -255,7 +266,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             var (next, isCommitted) = hasContent ? await SettleAsync(identity, commit, cancellation).ConfigureAwait(false) : (identity, commit);
             lock (_lock)
             {
-                (_identity, _open, _isDropping) = (next, null, true);
+                _identity = next;
+                _open = null;
+                _isDropping = true;
             }
 
             if (isCommitted != commit)
@@ -344,10 +357,13 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                     ProducerEpoch = _identity?.Epoch ?? -1
                 };
                 using var response = await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
-                return response.Message.ErrorCode == ErrorCode.None
-                    ? (response.Message.ProducerId, response.Message.ProducerEpoch)
-                    : throw new ClientException(
+                if (response.Message.ErrorCode != ErrorCode.None)
+                {
+                    throw new ClientException(
                         response.Message.ErrorCode, $"The transactional id '{name}' cannot be used: {response.Message.ErrorCode}.");
+                }
+
+                return (response.Message.ProducerId, response.Message.ProducerEpoch);
             },
             cancellation);
 
