@@ -59,8 +59,15 @@ public sealed class Arguments
     public string? Find(string option) => All(option).LastOrDefault();
 
     /// <exception cref="CommandException">The option is missing or empty.</exception>
-    public string Get(string option) =>
-        Find(option) is { Length: > 0 } value ? value : throw new CommandException($"The option {option} is missing.");
+    public string Get(string option)
+    {
+        if (Find(option) is not { Length: > 0 } value)
+        {
+            throw new CommandException($"The option {option} is missing.");
+        }
+
+        return value;
+    }
 
     /// <exception cref="CommandException">There are words beside the options.</exception>
     public void NoWords()

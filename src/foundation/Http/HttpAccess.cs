@@ -149,8 +149,10 @@ public static class HttpAccess
         HttpContext context, RequestDelegate next, HttpSecurity security, HttpCaller caller, Operation? needed, HttpCaller? ofSession)
     {
         // Read these values first: the context is not thread-safe, and from here on the request's handler uses it.
-        var (authorization, certificate) = ((string?)context.Request.Headers.Authorization, context.Connection.ClientCertificate);
-        var (lifetime, gone) = (context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>(), context.RequestAborted);
+        var authorization = (string?)context.Request.Headers.Authorization;
+        var certificate = context.Connection.ClientCertificate;
+        var lifetime = context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
+        var gone = context.RequestAborted;
         var serving = next(context);
         try
         {

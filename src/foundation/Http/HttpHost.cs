@@ -39,7 +39,9 @@ public sealed partial class HttpHost : IAsyncDisposable
 
     private HttpHost(WebApplication application, HttpApi api, HttpLimits limits, ILogger logger)
     {
-        (_application, _api, _logger) = (application, api, logger);
+        _application = application;
+        _api = api;
+        _logger = logger;
         _rate = limits.RequestsPerSecond is { } max
             ? new FixedWindowRateLimiter(new FixedWindowRateLimiterOptions { PermitLimit = max, Window = TimeSpan.FromSeconds(1) })
             : null;
@@ -293,7 +295,8 @@ public sealed partial class HttpHost : IAsyncDisposable
             return JsonExchange.WriteErrorAsync(context, status, code, message);
         }
 
-        (context.Response.StatusCode, context.Response.ContentType) = (status, "text/plain; charset=utf-8");
+        context.Response.StatusCode = status;
+        context.Response.ContentType = "text/plain; charset=utf-8";
         return context.Response.WriteAsync(message, context.RequestAborted);
     }
 

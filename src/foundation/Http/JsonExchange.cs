@@ -143,7 +143,8 @@ public static class JsonExchange
         }
 
         // If weights are equal, the server's preference decides: the first type wins.
-        var (chosen, best) = ((string?)null, 0d);
+        string? chosen = null;
+        var best = 0d;
         foreach (var type in mediaTypes)
         {
             var weight = WeightOf(new MediaTypeHeaderValue(type), ranges);

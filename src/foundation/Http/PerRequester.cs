@@ -97,7 +97,12 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         private readonly CacheEntry _kept;
         private bool _isReturned;
 
-        internal Share(PerRequester<T> owner, Requester requester, CacheEntry kept) => (_owner, _requester, _kept) = (owner, requester, kept);
+        internal Share(PerRequester<T> owner, Requester requester, CacheEntry kept)
+        {
+            _owner = owner;
+            _requester = requester;
+            _kept = kept;
+        }
 
         public T Value => _kept.Value;
 

@@ -44,7 +44,9 @@ public sealed class Durations(TimeProvider time)
             var ticks = Interlocked.Read(ref _ticks);
             if (time.GetElapsedTime(_startedAt) >= Window)
             {
-                (_startedAt, _atWindowBefore, _atWindow) = (time.GetTimestamp(), _atWindow, (steps, ticks));
+                _startedAt = time.GetTimestamp();
+                _atWindowBefore = _atWindow;
+                _atWindow = (steps, ticks);
             }
 
             return new Reading(
@@ -75,8 +77,13 @@ public sealed class Durations(TimeProvider time)
         private readonly long[] _recent;
         private readonly long _recentTicks;
 
-        internal Reading(long count, long ticks, long[] recent, long recentTicks) =>
-            (Count, Sum, _recent, _recentTicks) = (count, TimeSpan.FromTicks(ticks), recent, recentTicks);
+        internal Reading(long count, long ticks, long[] recent, long recentTicks)
+        {
+            Count = count;
+            Sum = TimeSpan.FromTicks(ticks);
+            _recent = recent;
+            _recentTicks = recentTicks;
+        }
 
         public long Count { get; }
 

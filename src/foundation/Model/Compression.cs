@@ -94,7 +94,8 @@ public static class Compression
         }
         catch (PayloadTooLargeException tooLarge)
         {
-            (error, reason) = (ErrorCode.MessageTooLarge, tooLarge.Message);
+            error = ErrorCode.MessageTooLarge;
+            reason = tooLarge.Message;
         }
         catch (Exception bad) when (IsCausedByPayload(bad))
         {

@@ -56,7 +56,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     /// <summary>Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c> does.</summary>
     private static bool MayBeMeant(string key, string name, List<string> known)
     {
-        var (keyWords, nameWords) = (key.AsSpan().Count('.') + 1, name.AsSpan().Count('.') + 1);
+        var keyWords = key.AsSpan().Count('.') + 1;
+        var nameWords = name.AsSpan().Count('.') + 1;
         var prefix = $"{name}.";
         var isParent = key.StartsWith(prefix, StringComparison.Ordinal) && known.Exists(other => other.StartsWith(prefix, StringComparison.Ordinal));
         return !isParent && nameWords <= keyWords + MaxOmittedWords && 2 * nameWords > keyWords;

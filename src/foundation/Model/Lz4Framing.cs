@@ -119,7 +119,16 @@ internal static class Lz4Framing
         var target = output.Free(capacity)[..capacity];
         var history = (flags & BlockIndependence) != 0 ? default : output.Span[Math.Max(frameStart, output.Length - DictionaryBytes)..];
         var written = history.IsEmpty ? LZ4Codec.Decode(block, target) : LZ4Codec.Decode(block, target, history);
-        if (written < 0) return capacity < maxBlock ? throw new PayloadTooLargeException(maxOutputBytes) : "An lz4 block is undecodable.";
+        if (written < 0)
+        {
+            if (capacity < maxBlock)
+            {
+                throw new PayloadTooLargeException(maxOutputBytes);
+            }
+
+            return "An lz4 block is undecodable.";
+        }
+
         output.Advance(written);
         return "";
     }

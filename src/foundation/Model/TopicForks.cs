@@ -37,8 +37,15 @@ internal sealed class TopicForks
     public ImmutableArray<TopicFork> All { get; }
 
     /// <exception cref="FormatException">The text is no value of <see cref="Setting"/>.</exception>
-    public static TopicForks Parse(string? text) =>
-        TryParse(text ?? "", out var forks) ? forks : throw new FormatException($"'{text}' is no value of {Setting}.");
+    public static TopicForks Parse(string? text)
+    {
+        if (!TryParse(text ?? "", out var forks))
+        {
+            throw new FormatException($"'{text}' is no value of {Setting}.");
+        }
+
+        return forks;
+    }
 
     public static bool TryParse(string text, [NotNullWhen(true)] out TopicForks? forks)
     {

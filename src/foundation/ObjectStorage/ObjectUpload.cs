@@ -37,7 +37,9 @@ public sealed class ObjectUpload : Stream
 
     internal ObjectUpload(Bucket bucket, string key, int partBytes, long expectedBytes)
     {
-        (_bucket, _key, _partBytes) = (bucket, key, partBytes);
+        _bucket = bucket;
+        _key = key;
+        _partBytes = partBytes;
         _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Clamp(expectedBytes, 0, partBytes));
     }
 
@@ -109,7 +111,8 @@ public sealed class ObjectUpload : Stream
     public override async ValueTask DisposeAsync()
     {
         ArrayPool<byte>.Shared.Return(_buffer);
-        (_buffer, _length) = ([], 0);
+        _buffer = [];
+        _length = 0;
         if (Interlocked.Exchange(ref _parts, null) is { } parts)
         {
             using var timeout = new CancellationTokenSource(AbortTimeout);
@@ -144,7 +147,8 @@ public sealed class ObjectUpload : Stream
         if (at > 0)
         {
             _buffer.AsSpan(at, _length - at).CopyTo(_buffer);
-            (_length, _sent) = (_length - at, _sent + at);
+            _length = _length - at;
+            _sent = _sent + at;
         }
     }
 

@@ -69,8 +69,13 @@ public sealed class SpecGenerator : IIncrementalGenerator
     {
         private readonly string? _text;
 
-        private SpecFile(string path, string? text, IReadOnlyList<MessageSpec> messages, IReadOnlyList<SpecError> errors) =>
-            (Path, _text, Messages, Errors) = (path, text, messages, errors);
+        private SpecFile(string path, string? text, IReadOnlyList<MessageSpec> messages, IReadOnlyList<SpecError> errors)
+        {
+            Path = path;
+            _text = text;
+            Messages = messages;
+            Errors = errors;
+        }
 
         public string Path { get; }
         public IReadOnlyList<MessageSpec> Messages { get; }

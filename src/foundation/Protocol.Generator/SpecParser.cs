@@ -135,7 +135,8 @@ public sealed class SpecParser
             Fail(api.Line, $"the API {api.Name} must have one request and one response");
         }
 
-        (_api, _apiIsWrong) = (null, false);
+        _api = null;
+        _apiIsWrong = false;
     }
 
     private void ParseField(string[] words, int indent, int line, string comment)

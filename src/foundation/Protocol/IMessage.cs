@@ -60,7 +60,8 @@ public interface IRecordsSource : IDisposable
     /// <param name="start">Where the source's first byte is in the file.</param>
     bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
     {
-        (file, start) = (null, 0);
+        file = null;
+        start = 0;
         return false;
     }
 
@@ -76,9 +77,17 @@ public readonly struct Records : IDisposable
     private readonly ReadOnlyMemory<byte> _memory;
     private readonly bool _isSet;
 
-    public Records(ReadOnlyMemory<byte> memory) => (_memory, _isSet) = (memory, true);
+    public Records(ReadOnlyMemory<byte> memory)
+    {
+        _memory = memory;
+        _isSet = true;
+    }
 
-    public Records(IRecordsSource source) => (Source, _isSet) = (source, true);
+    public Records(IRecordsSource source)
+    {
+        Source = source;
+        _isSet = true;
+    }
 
     public static Records Empty => new(ReadOnlyMemory<byte>.Empty);
 

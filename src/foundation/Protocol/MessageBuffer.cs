@@ -53,7 +53,8 @@ public sealed class MessageBuffer : IDisposable
     public byte[] ToArray()
     {
         var whole = new byte[TotalLength];
-        var (from, to) = (0, 0);
+        var from = 0;
+        var to = 0;
         foreach (var attachment in Attachments)
         {
             Written.Span[from..attachment.Position].CopyTo(whole.AsSpan(to));

@@ -14,7 +14,8 @@ public static class GroupSettingRules
             var dot = name.IndexOf('.', StringComparison.Ordinal);
             // The bound of streams.num.standby.replicas is group.streams.max.standby.replicas.
             var rest = name[dot..].Replace(".num.", ".", StringComparison.Ordinal);
-            var (min, max) = ($"group.{name[..dot]}.min{rest}", $"group.{name[..dot]}.max{rest}");
+            var min = $"group.{name[..dot]}.min{rest}";
+            var max = $"group.{name[..dot]}.max{rest}";
             if (SettingTable.Broker.Find(min) is not null && Number(value) < brokers.GetLong(min))
             {
                 return $"{name} must be greater than or equal to {min}";
@@ -28,7 +29,8 @@ public static class GroupSettingRules
 
         foreach (var kind in (string[])["consumer", "share", "streams"])
         {
-            var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
+            var session = $"{kind}.session.timeout.ms";
+            var heartbeat = $"{kind}.heartbeat.interval.ms";
             if (Number(configs.GetValueOrDefault(session) ?? brokers.GetString($"group.{session}"))
                 <= Number(configs.GetValueOrDefault(heartbeat) ?? brokers.GetString($"group.{heartbeat}")))
             {

@@ -34,7 +34,8 @@ public static class SettingDescriptions
         var descriptions = new Dictionary<(SettingTable Table, string Name), SettingDescription>();
         foreach (var cells in EmbeddedTable.Read("Descriptions.table").Select(line => line.Split(" | ")))
         {
-            var (kind, name) = (cells[0].Split(' ')[0], cells[0].Split(' ')[1]);
+            var kind = cells[0].Split(' ')[0];
+            var name = cells[0].Split(' ')[1];
             var text = cells[1];
             descriptions.Add((tables[kind], name), new SettingDescription(text, cells.ElementAtOrDefault(2)));
             var synonyms = tables[kind].Find(name)?.BrokerSynonyms ?? [];
@@ -49,5 +50,9 @@ public static class SettingDescriptions
         return descriptions;
     }
 
-    private static string UnitOf(string name) => name.Split('.')[^1] is var unit and ("hours" or "minutes") ? $", in {unit}" : "";
+    private static string UnitOf(string name)
+    {
+        var unit = name.Split('.')[^1];
+        return unit is ("hours" or "minutes") ? $", in {unit}" : "";
+    }
 }

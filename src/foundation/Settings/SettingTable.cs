@@ -11,8 +11,11 @@ public sealed class SettingTable
     private readonly FrozenDictionary<string, SettingDefinition> _byName;
     private readonly bool _isOfBrokers;
 
-    private SettingTable(IEnumerable<SettingDefinition> definitions, bool isOfBrokers) =>
-        (_byName, _isOfBrokers) = (definitions.ToFrozenDictionary(definition => definition.Name), isOfBrokers);
+    private SettingTable(IEnumerable<SettingDefinition> definitions, bool isOfBrokers)
+    {
+        _byName = definitions.ToFrozenDictionary(definition => definition.Name);
+        _isOfBrokers = isOfBrokers;
+    }
 
     public static SettingTable Topic { get; } = Load("TopicSettings.table");
     public static SettingTable Group { get; } = Load("GroupSettings.table");

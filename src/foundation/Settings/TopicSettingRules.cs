@@ -79,7 +79,8 @@ public static class TopicSettingRules
 
         string? CheckLocal(string localName, string totalName)
         {
-            var (local, total) = (Number(localName) ?? -2, Number(totalName));
+            var local = Number(localName) ?? -2;
+            var total = Number(totalName);
             return local == -2 || local == total ? null
                 : IsTrue(configs, CopyDisable) ? $"With {CopyDisable}=true, {localName} must be -2 or the same as the topic's {totalName}."
                 : total is null or < 0 ? null

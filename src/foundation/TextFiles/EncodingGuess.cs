@@ -69,8 +69,11 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     private static List<byte[]> WordsOf(Func<Stream> open, CancellationToken cancellation)
     {
         using var text = open();
-        var (block, word) = (new byte[BlockBytes], new byte[MaxWordLength]);
-        var (words, seen, length) = (new List<byte[]>(), new HashSet<string>(), 0);
+        var block = new byte[BlockBytes];
+        var word = new byte[MaxWordLength];
+        var words = new List<byte[]>();
+        var seen = new HashSet<string>();
+        var length = 0;
         while (words.Count < MaxWords && text.Read(block) is var count and > 0)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -63,7 +63,8 @@ public static class Encodings
         }
 
         var head = text[..Math.Min(text.Length, HeadBytes)];
-        var (even, odd) = (0, 0);
+        var even = 0;
+        var odd = 0;
         for (var i = 0; i < head.Length; i++)
         {
             even += head[i] == 0 && i % 2 == 0 ? 1 : 0;

@@ -20,8 +20,11 @@ public sealed record InvalidUtf8(long Line, bool IsCutOff)
     public static InvalidUtf8? Find(Func<Stream> open, CancellationToken cancellation = default)
     {
         using var text = open();
-        var (block, characters) = (new byte[BlockBytes], new char[BlockBytes]);
-        var (kept, feeds, returns) = (0, 0L, 0L);
+        var block = new byte[BlockBytes];
+        var characters = new char[BlockBytes];
+        var kept = 0;
+        var feeds = 0L;
+        var returns = 0L;
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();

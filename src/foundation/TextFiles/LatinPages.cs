@@ -65,7 +65,8 @@ internal static class LatinPages
             var differing = read.Where((word, i) => word != western[i]).Count();
             if (fitting > toBeat && fitting * 10 >= words.Count * 9 && (isMalformed || differing >= Margin))
             {
-                (best, toBeat) = (encoding, fitting);
+                best = encoding;
+                toBeat = fitting;
             }
         }
 

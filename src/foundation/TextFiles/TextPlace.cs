@@ -28,7 +28,8 @@ public readonly partial record struct TextPlace(int Line, int Column)
             return $"{name}line {Line}: {error}";
         }
 
-        var (line, column) = (Number("line"), Number("column"));
+        var line = Number("line");
+        var column = Number("column");
         return $"{name}line {Line + line - 1}{place.Groups["between"]}{(line == 1 ? Column + column - 1 : column)}: {error[place.Length..]}";
 
         int Number(string group) => int.Parse(place.Groups[group].ValueSpan, CultureInfo.InvariantCulture);

@@ -44,9 +44,15 @@ public sealed class BrokerVersions
     /// <summary>Chooses the versions from a broker's response.</summary>
     /// <param name="answer">The response to <see cref="Request"/>.</param>
     /// <exception cref="IOException">The broker is too old for that request.</exception>
-    public static BrokerVersions Of(ApiVersionsResponse answer) => answer.ErrorCode == ErrorCode.None
-        ? new BrokerVersions(answer.ApiKeys)
-        : throw new IOException($"The broker responds with {answer.ErrorCode} to ApiVersions version {RequestVersion}.");
+    public static BrokerVersions Of(ApiVersionsResponse answer)
+    {
+        if (answer.ErrorCode != ErrorCode.None)
+        {
+            throw new IOException($"The broker responds with {answer.ErrorCode} to ApiVersions version {RequestVersion}.");
+        }
+
+        return new BrokerVersions(answer.ApiKeys);
+    }
 
     /// <summary>Finds the version to use for an API.</summary>
     /// <returns>False if broker and client have no version in common.</returns>

@@ -14,7 +14,11 @@ public sealed class ClientSecurity
         _stores = options.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System) : null;
     }
 
-    private ClientSecurity(SecurityOptions options, CertificateStores? stores) => (_options, _stores) = (options, stores);
+    private ClientSecurity(SecurityOptions options, CertificateStores? stores)
+    {
+        _options = options;
+        _stores = stores;
+    }
 
     /// <summary>Whether connections use TLS.</summary>
     public bool HasTls => _stores is not null;

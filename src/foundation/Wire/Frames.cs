@@ -42,9 +42,15 @@ public static class Frames
     /// <param name="frame">Without its length.</param>
     /// <exception cref="InvalidDataException">The frame is not a valid response to that request.</exception>
     public static T Decode<T>(ApiKey key, short version, int correlationId, ReadOnlyMemory<byte> frame)
-        where T : IResponseMessage => TryDecode(key, version, correlationId, frame, out var response) && response is T result
-            ? result
-            : throw new InvalidDataException($"The broker's response to {key} version {version} cannot be read.");
+        where T : IResponseMessage
+    {
+        if (!TryDecode(key, version, correlationId, frame, out var response) || response is not T result)
+        {
+            throw new InvalidDataException($"The broker's response to {key} version {version} cannot be read.");
+        }
+
+        return result;
+    }
 
     /// <inheritdoc cref="Decode"/>
     /// <returns>False if the frame is not a valid response to that request.</returns>

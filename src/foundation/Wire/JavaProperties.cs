@@ -19,7 +19,9 @@ public static partial class JavaProperties
     {
         var reader = new StringReader(text);
         var joined = new StringBuilder();
-        var (isContinued, number, first) = (false, 0, 0);
+        var isContinued = false;
+        var number = 0;
+        var first = 0;
         while (reader.ReadLine() is { } line)
         {
             number++;

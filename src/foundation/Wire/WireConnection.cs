@@ -28,7 +28,9 @@ public sealed class WireConnection : IBrokerConnection
 
     private WireConnection(Stream stream, string? clientId, ClientSecurity? security)
     {
-        (_stream, _clientId, _security) = (stream, clientId, security);
+        _stream = stream;
+        _clientId = clientId;
+        _security = security;
         _receiving = SupervisedLoop.Ends(error => End(error)).RunAsync(ReceiveAsync, CancellationToken.None);
     }
 
@@ -95,10 +97,15 @@ public sealed class WireConnection : IBrokerConnection
         await SendAsync(key, VersionOf(key), request, pending: null, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
-    public short VersionOf(ApiKey key) =>
-        Versions.TryFind(key, out var version)
-            ? version
-            : throw new NotSupportedException($"The broker does not serve {key} in a version that this client knows.");
+    public short VersionOf(ApiKey key)
+    {
+        if (!Versions.TryFind(key, out var version))
+        {
+            throw new NotSupportedException($"The broker does not serve {key} in a version that this client knows.");
+        }
+
+        return version;
+    }
 
     /// <summary>Closes the connection; requests under way fail.</summary>
     public async ValueTask DisposeAsync()
@@ -249,7 +256,8 @@ public sealed class WireConnection : IBrokerConnection
     {
         // Most responses are small, and several may come at once.
         var buffer = new byte[ReceiveBytes];
-        var (start, end) = (0, 0);
+        var start = 0;
+        var end = 0;
         while (true)
         {
             while (end - start < sizeof(int))
@@ -297,8 +305,16 @@ public sealed class WireConnection : IBrokerConnection
         return frame;
     }
 
-    private async ValueTask<int> ReadSomeAsync(Memory<byte> destination) =>
-        await _stream.ReadAsync(destination).ConfigureAwait(false) is var read and > 0 ? read : throw new IOException(GuessCloseReason());
+    private async ValueTask<int> ReadSomeAsync(Memory<byte> destination)
+    {
+        var read = await _stream.ReadAsync(destination).ConfigureAwait(false);
+        if (read <= 0)
+        {
+            throw new IOException(GuessCloseReason());
+        }
+
+        return read;
+    }
 
     /// <summary>Guesses the reason: a broker that expects TLS or a login closes the connection without an error message.</summary>
     private string GuessCloseReason()

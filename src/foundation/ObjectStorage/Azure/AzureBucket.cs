@@ -29,7 +29,9 @@ public sealed class AzureBucket : Bucket
             throw new StoreException(problem, isTemporary: false, null);
         }
 
-        (_settings, _names, _http) = (settings, names, settings.CreateHttpClient());
+        _settings = settings;
+        _names = names;
+        _http = settings.CreateHttpClient();
         try
         {
             _container = Connect();
@@ -118,7 +120,8 @@ public sealed class AzureBucket : Bucket
     private BlobContainerClient Connect()
     {
         var options = new BlobClientOptions(Version) { Transport = new HttpClientTransport(_http) };
-        (options.Retry.MaxRetries, options.Retry.NetworkTimeout) = (_settings.Retries, _settings.AttemptTimeout ?? Timeout.InfiniteTimeSpan);
+        options.Retry.MaxRetries = _settings.Retries;
+        options.Retry.NetworkTimeout = _settings.AttemptTimeout ?? Timeout.InfiniteTimeSpan;
         options.TransferValidation.Upload.ChecksumAlgorithm = StorageChecksumAlgorithm.MD5;
         if (_settings.ConnectionString is { } text)
         {

@@ -45,9 +45,12 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             () => new HttpRequestMessage(HttpMethod.Post, $"{Uploads}?uploadType=resumable") { Content = ContentOf(about) }, 0, cancellation)
             .ConfigureAwait(false);
         // Only the query names the upload. The token goes to no other server than the one that is set.
-        return response.Headers.Location is { IsAbsoluteUri: true } session
-            ? new Resumable(_store, Uploads + session.Query)
-            : throw Strange("names no address for an upload");
+        if (response.Headers.Location is not { IsAbsoluteUri: true } session)
+        {
+            throw Strange("names no address for an upload");
+        }
+
+        return new Resumable(_store, Uploads + session.Query);
     }
 
     private protected override int FitPart(int bytes) => bytes / PartUnit * PartUnit;
@@ -165,15 +168,19 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
                 using var response = await store.RequestAsync(() => RequestOf(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
                 var isComplete = response.StatusCode != GcsConnection.Incomplete;
                 var kept = isComplete ? end : PersistedBytes(response);
-                _sent = kept > _sent && kept <= end && isComplete == (md5 is not null && kept == end)
-                    ? kept
-                    : throw new StoreException($"{store.Where} has not kept a part of an object.", isTemporary: true, null);
+                if (kept <= _sent || kept > end || isComplete != (md5 is not null && kept == end))
+                {
+                    throw new StoreException($"{store.Where} has not kept a part of an object.", isTemporary: true, null);
+                }
+
+                _sent = kept;
             }
         }
 
         private HttpRequestMessage RequestOf(ArraySegment<byte> bytes, string? md5)
         {
-            var (request, last) = (new HttpRequestMessage(HttpMethod.Put, session) { Content = ContentOf(bytes) }, _sent + bytes.Count - 1);
+            var request = new HttpRequestMessage(HttpMethod.Put, session) { Content = ContentOf(bytes) };
+            var last = _sent + bytes.Count - 1;
             request.Content.Headers.ContentRange = md5 is null ? new(_sent, last) : new(_sent, last, last + 1);
             if (md5 is not null)
             {

@@ -83,7 +83,11 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         }
     }
 
-    private void Keep(string region) => (_region, _isGuess) = (region, false);
+    private void Keep(string region)
+    {
+        _region = region;
+        _isGuess = false;
+    }
 
     private Task<T> WithinAsync<T>(Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
         Deadline.WithinAsync(work, settings.RequestTimeout, bytes, _errors.Where(region), e => _errors.Explain(region, e), cancellation);
@@ -116,7 +120,8 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
 
         if (settings.Url is { } url)
         {
-            (config.ServiceURL, config.AuthenticationRegion) = (url, region);
+            config.ServiceURL = url;
+            config.AuthenticationRegion = region;
         }
         else
         {
@@ -125,7 +130,9 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
 
         if (settings.Proxy is { } proxy)
         {
-            (config.ProxyHost, config.ProxyPort, config.ProxyCredentials) = (proxy.Host, proxy.Port, settings.ProxyLogin);
+            config.ProxyHost = proxy.Host;
+            config.ProxyPort = proxy.Port;
+            config.ProxyCredentials = settings.ProxyLogin;
         }
 
         return settings.KeyId is { } id ? new AmazonS3Client(new BasicAWSCredentials(id, settings.Secret), config)

@@ -44,7 +44,9 @@ public sealed class DatePattern
     /// <exception cref="FormatException">The pattern is invalid.</exception>
     public DatePattern(string pattern, DateDialect dialect)
     {
-        (_text, _dialect, Parts) = (pattern, dialect, PatternPart.Split(pattern, dialect));
+        _text = pattern;
+        _dialect = dialect;
+        Parts = PatternPart.Split(pattern, dialect);
         _fields = Check(Parts);
     }
 

@@ -31,9 +31,12 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
     public static ImmutableArray<PatternPart> Split(string pattern, DateDialect dialect)
     {
         var at = 0;
-        return pattern.Length <= MaxLength
-            ? Split(pattern, dialect == DateDialect.DateTimeFormatter, ref at, isOptional: false)
-            : throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
+        if (pattern.Length > MaxLength)
+        {
+            throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
+        }
+
+        return Split(pattern, dialect == DateDialect.DateTimeFormatter, ref at, isOptional: false);
     }
 
     private static ImmutableArray<PatternPart> Split(string pattern, bool hasSections, ref int at, bool isOptional)
@@ -44,7 +47,12 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
             var letter = pattern[at++];
             if (hasSections && letter == ']')
             {
-                return isOptional ? [.. parts] : throw new FormatException($"The pattern {pattern} has a ] without a [.");
+                if (!isOptional)
+                {
+                    throw new FormatException($"The pattern {pattern} has a ] without a [.");
+                }
+
+                return [.. parts];
             }
 
             var count = char.IsAsciiLetter(letter) ? 1 + pattern.Length - at - pattern.AsSpan(at).TrimStart(letter).Length : 0;

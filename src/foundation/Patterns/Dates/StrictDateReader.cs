@@ -23,10 +23,14 @@ internal sealed class StrictDateReader(string text)
         {
             if (parts[i].Letter == '[')
             {
-                var (fields, zone, at) = (new Dictionary<char, long>(_fields), _zone, _at);
+                var fields = new Dictionary<char, long>(_fields);
+                var zone = _zone;
+                var at = _at;
                 if (!Read(parts[i].Parts))
                 {
-                    (_fields, _zone, _at) = (fields, zone, at);
+                    _fields = fields;
+                    _zone = zone;
+                    _at = at;
                 }
             }
             else if (!Read(parts[i], FixedDigitsFrom(parts, i + 1)))
@@ -67,9 +71,12 @@ internal sealed class StrictDateReader(string text)
         var date = Has('D') ? new DateTime(year, 1, 1).AddDays(Field('D', 1, DateTime.IsLeapYear(year) ? 366 : 365, 1) - 1)
             : isLenient ? new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(Field('d', 1, 99, 1) - 1)
             : new DateTime(year, month, (int)Math.Min(Field('d', 1, 31, 1), DateTime.DaysInMonth(year, month)));
-        return _fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d')
-            ? throw new FormatException($"'{text}' names another day of the week than the date has.")
-            : date;
+        if (_fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d'))
+        {
+            throw new FormatException($"'{text}' names another day of the week than the date has.");
+        }
+
+        return date;
     }
 
     private long TimeOfDay()
@@ -87,7 +94,8 @@ internal sealed class StrictDateReader(string text)
     /// <param name="reserved">The number of digits to leave for the following fields.</param>
     private bool Read(PatternPart part, int reserved)
     {
-        var (letter, count) = (part.Letter, part.Count);
+        var letter = part.Letter;
+        var count = part.Count;
         switch (letter)
         {
             case '\0':

@@ -72,7 +72,8 @@ internal static class CharacterClasses
     /// <summary>A group that matches a range of characters above U+FFFF. Each is a surrogate pair, which a class of .NET cannot hold.</summary>
     public static string Supplementary(int first, int last)
     {
-        var (from, to) = (char.ConvertFromUtf32(first), char.ConvertFromUtf32(last));
+        var from = char.ConvertFromUtf32(first);
+        var to = char.ConvertFromUtf32(last);
         return from[0] == to[0] ? $"(?:{from[0]}[{from[1]}-{to[1]}])"
             : $@"(?:{from[0]}[{from[1]}-\uDFFF]|{to[0]}[\uDC00-{to[1]}]|[{from[0]}-{to[0]}-[{from[0]}{to[0]}]][\uDC00-\uDFFF])";
     }
@@ -80,7 +81,8 @@ internal static class CharacterClasses
     /// <summary>The complement of the ranges.</summary>
     private static string Others(string ranges)
     {
-        var (others, next) = (new StringBuilder(), 0);
+        var others = new StringBuilder();
+        var next = 0;
         foreach (var range in ranges.Chunk(2))
         {
             if (range[0] > next)

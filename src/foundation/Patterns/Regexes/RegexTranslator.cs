@@ -65,7 +65,12 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             }
         }
 
-        return _open.Count == 0 ? _result.ToString() : throw Wrong("has a ( without a )");
+        if (_open.Count != 0)
+        {
+            throw Wrong("has a ( without a )");
+        }
+
+        return _result.ToString();
     }
 
     private string Atom() => Take("|") ? "|"
@@ -129,7 +134,13 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             return isPair ? char.ConvertToUtf32(pattern, _at - 2) : pattern[_at - 1];
         }
 
-        var (start, letter) = (_at - 1, _at < pattern.Length ? pattern[_at++] : throw Wrong("ends with a backslash"));
+        var start = _at - 1;
+        if (_at >= pattern.Length)
+        {
+            throw Wrong("ends with a backslash");
+        }
+
+        var letter = pattern[_at++];
         int? character = letter switch
         {
             'a' or 'e' or 'f' or 'n' or 'r' or 't' => "\a\e\f\n\r\t"["aefnrt".IndexOf(letter, StringComparison.Ordinal)],
@@ -148,10 +159,15 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             : character;
     }
 
-    private int Hex(string digits) =>
-        uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) && code <= 0x10FFFF
-            ? (int)code
-            : throw Wrong($"has no character with the code '{digits}'");
+    private int Hex(string digits)
+    {
+        if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) || code > 0x10FFFF)
+        {
+            throw Wrong($"has no character with the code '{digits}'");
+        }
+
+        return (int)code;
+    }
 
     private int Octal(int code, int maxDigits)
     {
@@ -234,7 +250,12 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     /// <summary>Translates a class, after its [, to an expression that matches one character. Intersections become lookaheads.</summary>
     private string Class(int depth)
     {
-        var isNegated = depth <= MaxDepth ? Take("^") : throw Wrong($"has more than {MaxDepth} classes within each other");
+        if (depth > MaxDepth)
+        {
+            throw Wrong($"has more than {MaxDepth} classes within each other");
+        }
+
+        var isNegated = Take("^");
         var parts = new List<string>();
         do
         {
@@ -260,7 +281,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     /// <returns>A class of .NET if one can hold the members, and otherwise a group.</returns>
     private string Members(int depth, bool isFirst)
     {
-        var (items, others) = (new StringBuilder(), new List<string>());
+        var items = new StringBuilder();
+        var others = new List<string>();
         // Except in JavaScript, a ] that comes first does not end the class.
         for (isFirst &= dialect != RegexDialect.JavaScript; HasMore() && !(_isJava && IsNext("&&")) && (isFirst || !IsNext("]")); isFirst = false)
         {
@@ -339,7 +361,15 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return isNext;
     }
 
-    private string Next(int length) => (_at += length) <= pattern.Length ? pattern.Substring(_at - length, length) : throw Wrong("ends too early");
+    private string Next(int length)
+    {
+        if ((_at += length) > pattern.Length)
+        {
+            throw Wrong("ends too early");
+        }
+
+        return pattern.Substring(_at - length, length);
+    }
 
     /// <summary>Returns the text up to a sign, and skips that sign.</summary>
     private string Until(string sign) => pattern.IndexOf(sign, _at, StringComparison.Ordinal) is >= 0 and var end

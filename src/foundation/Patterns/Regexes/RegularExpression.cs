@@ -34,7 +34,10 @@ public sealed class RegularExpression
     /// <exception cref="FormatException">The pattern is invalid.</exception>
     public RegularExpression(string pattern, RegexDialect dialect, bool isWhole = false, TimeSpan? timeout = null)
     {
-        (_pattern, _dialect, _isWhole, _timeout) = (pattern, dialect, isWhole, timeout ?? TimeSpan.FromSeconds(1));
+        _pattern = pattern;
+        _dialect = dialect;
+        _isWhole = isWhole;
+        _timeout = timeout ?? TimeSpan.FromSeconds(1);
         _plain = Compile(isExact: false, out _groups);
     }
 
@@ -123,15 +126,23 @@ public sealed class RegularExpression
             return _groups.IndexOf(name) is > 0 and var named ? named : throw new FormatException($"There is no group {{{name}}}.");
         }
 
-        var group = at + 1 < with.Length && char.IsAsciiDigit(with[at + 1])
-            ? with[++at] - '0'
-            : throw new FormatException("A $ in a replacement needs the number or {name} of a group behind it, or a backslash before it.");
+        if (at + 1 >= with.Length || !char.IsAsciiDigit(with[at + 1]))
+        {
+            throw new FormatException("A $ in a replacement needs the number or {name} of a group behind it, or a backslash before it.");
+        }
+
+        var group = with[++at] - '0';
         // More digits belong to the number as long as there is such a group.
         while (at + 1 < with.Length && char.IsAsciiDigit(with[at + 1]) && (group * 10) + with[at + 1] - '0' <= Groups)
         {
             group = (group * 10) + with[++at] - '0';
         }
 
-        return group <= Groups ? group : throw new FormatException($"There is no group {group}.");
+        if (group > Groups)
+        {
+            throw new FormatException($"There is no group {group}.");
+        }
+
+        return group;
     }
 }

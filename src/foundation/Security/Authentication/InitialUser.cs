@@ -75,9 +75,12 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
             var end = text.IndexOf(isQuoted ? '"' : ',', start);
             if (end < 0)
             {
-                end = isQuoted
-                    ? throw new FormatException("A value of a first user begins with a double quote and does not end with one.")
-                    : text.Length;
+                if (isQuoted)
+                {
+                    throw new FormatException("A value of a first user begins with a double quote and does not end with one.");
+                }
+
+                end = text.Length;
             }
 
             if (!values.TryAdd(key, text[start..end]))
@@ -97,8 +100,11 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
     private static byte[] Decode(string key, string text)
     {
         var bytes = new byte[text.Length];
-        return Convert.TryFromBase64String(text, bytes, out var length) && length > 0
-            ? bytes[..length]
-            : throw new FormatException($"The {key} of a first user is no Base64.");
+        if (!Convert.TryFromBase64String(text, bytes, out var length) || length <= 0)
+        {
+            throw new FormatException($"The {key} of a first user is no Base64.");
+        }
+
+        return bytes[..length];
     }
 }

@@ -19,7 +19,8 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
     /// </summary>
     private static bool TryRead(ReadOnlySpan<byte> message, out string? actAs, out string token)
     {
-        (actAs, token) = (null, "");
+        actAs = null;
+        token = "";
         if (message.Length > LoginLimits.MessageBytes || message.ContainsAnyExceptInRange((byte)1, (byte)0x7e))
         {
             return false;

@@ -41,17 +41,23 @@ public sealed class ClientQuotas(
     /// <summary>Counts a client's usage.</summary>
     /// <param name="key">One of <see cref="QuotaKeys"/>.</param>
     /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
-    public TimeSpan Take(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal, clientId ?? "") is var (holder, rate) && holder.Key is not null
+    public TimeSpan Take(string key, Principal principal, string? clientId, double amount)
+    {
+        var (holder, rate) = Find(key, principal, clientId ?? "");
+        return holder.Key is not null
             ? BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
+    }
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
     /// <returns>Zero where it was taken, else when to try again.</returns>
-    public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal, clientId ?? "") is var (holder, rate) && holder.Key is not null
+    public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount)
+    {
+        var (holder, rate) = Find(key, principal, clientId ?? "");
+        return holder.Key is not null
             ? BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now)
             : TimeSpan.Zero;
+    }
 
     /// <summary>How many bytes of records a response to a consumer may have now; never more than one burst.</summary>
     /// <returns>Zero if the consumer has used up its quota; null if it has none.</returns>

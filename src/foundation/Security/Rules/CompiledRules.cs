@@ -110,7 +110,11 @@ internal struct Permissions
     private uint _allowed;
     private uint _denied;
 
-    public void Add(in Permissions others) => (_allowed, _denied) = (_allowed | others._allowed, _denied | others._denied);
+    public void Add(in Permissions others)
+    {
+        _allowed = _allowed | others._allowed;
+        _denied = _denied | others._denied;
+    }
 
     public void Add(AccessRule rule)
     {

@@ -56,7 +56,8 @@ internal sealed class NamedRules
     /// </summary>
     private int LongestPrefix(string name)
     {
-        var (low, high) = (0, _prefixes.Length);
+        var low = 0;
+        var high = _prefixes.Length;
         while (low < high)
         {
             var middle = (low + high) >>> 1;

@@ -14,7 +14,13 @@ public sealed class JsonWebKey
     private readonly ECDsa? _curve;
     private readonly string? _algorithm;
 
-    private JsonWebKey(string? id, string? algorithm, RSA? rsa, ECDsa? curve) => (Id, _algorithm, _rsa, _curve) = (id, algorithm, rsa, curve);
+    private JsonWebKey(string? id, string? algorithm, RSA? rsa, ECDsa? curve)
+    {
+        Id = id;
+        _algorithm = algorithm;
+        _rsa = rsa;
+        _curve = curve;
+    }
 
     public string? Id { get; }
 
@@ -27,11 +33,12 @@ public sealed class JsonWebKey
         try
         {
             using var document = JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 16 });
-            return document.RootElement.ValueKind == JsonValueKind.Object
-                && document.RootElement.TryGetProperty("keys", out var keys)
-                && keys.ValueKind == JsonValueKind.Array
-                ? [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(TryRead).OfType<JsonWebKey>()]
-                : throw new FormatException("The set of keys has no list 'keys'.");
+            if (document.RootElement.ValueKind != JsonValueKind.Object || !document.RootElement.TryGetProperty("keys", out var keys) || keys.ValueKind != JsonValueKind.Array)
+            {
+                throw new FormatException("The set of keys has no list 'keys'.");
+            }
+
+            return [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(TryRead).OfType<JsonWebKey>()];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

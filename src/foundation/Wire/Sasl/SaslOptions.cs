@@ -54,9 +54,12 @@ public sealed partial record SaslOptions
             return options with { Token = TokenEndpoint.From(setting, login).GetAsync };
         }
 
-        return options.User.Length > 0
-            ? options
-            : throw new FormatException($"{mechanism} needs a user: sasl.jaas.config=… required username=\"NAME\" password=\"PASSWORD\";");
+        if (options.User.Length <= 0)
+        {
+            throw new FormatException($"{mechanism} needs a user: sasl.jaas.config=… required username=\"NAME\" password=\"PASSWORD\";");
+        }
+
+        return options;
     }
 
     /// <summary>Parses the options of a JAAS login module: <c>CLASS required name="value" …;</c>.</summary>

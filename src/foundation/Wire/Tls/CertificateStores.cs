@@ -30,8 +30,11 @@ public sealed class CertificateStores
     /// <exception cref="FormatException">A store cannot be read. The message names it.</exception>
     public CertificateStores(TlsOptions options, TimeProvider time, Action<string>? tell = null)
     {
-        (_options, _time, _log) = (options, time, tell);
-        (_keyFile, _trustFile) = (ReadFile(options.KeyStoreFile), ReadFile(options.TrustStoreFile));
+        _options = options;
+        _time = time;
+        _log = tell;
+        _keyFile = ReadFile(options.KeyStoreFile);
+        _trustFile = ReadFile(options.TrustStoreFile);
         _current = Load();
         _checkedAt = time.GetTimestamp();
     }
@@ -62,13 +65,15 @@ public sealed class CertificateStores
     {
         try
         {
-            var (key, trust) = (ReadFile(_options.KeyStoreFile), ReadFile(_options.TrustStoreFile));
+            var key = ReadFile(_options.KeyStoreFile);
+            var trust = ReadFile(_options.TrustStoreFile);
             if (key.AsSpan().SequenceEqual(_keyFile) && trust.AsSpan().SequenceEqual(_trustFile))
             {
                 return;
             }
 
-            (_keyFile, _trustFile) = (key, trust);
+            _keyFile = key;
+            _trustFile = trust;
             _current = Load();
             _reportedFailure = null;
             _log?.Invoke($"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {Describe(_current)}");

@@ -14,7 +14,8 @@ public static class ClientTls
     public static async Task<Stream> OpenAsync(Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
     {
         string? error = null;
-        var (options, certificates) = (stores.Options, stores.Current);
+        var options = stores.Options;
+        var certificates = stores.Current;
         var tls = new SslStream(plain);
         try
         {

@@ -101,9 +101,12 @@ internal ref struct JavaKeyStore
             plain[i] ^= hash[i % DigestBytes];
         }
 
-        return SHA1.HashData([.. password, .. plain]).AsSpan().SequenceEqual(protectedKey[^DigestBytes..])
-            ? plain
-            : throw new FormatException("the password of its private key is wrong (ssl.key.password)");
+        if (!SHA1.HashData([.. password, .. plain]).AsSpan().SequenceEqual(protectedKey[^DigestBytes..]))
+        {
+            throw new FormatException("the password of its private key is wrong (ssl.key.password)");
+        }
+
+        return plain;
     }
 
     private static byte[] Bytes(string password) => Encoding.BigEndianUnicode.GetBytes(password);
