@@ -96,10 +96,13 @@ public static class StreamsServices
     private static StreamsApplication TheOnlyOne(IServiceProvider services)
     {
         var ids = services.GetServices<AddedStreams>().Select(added => added.ApplicationId).ToList();
-        return ids is [var id]
-            ? services.GetRequiredKeyedService<StreamsApplication>(id)
-            : throw new InvalidOperationException(
+        if (ids is not [var id])
+        {
+            throw new InvalidOperationException(
                 $"There are several streams applications: {string.Join(", ", ids)}. Ask for one with [FromKeyedServices(\"{ids[0]}\")].");
+        }
+
+        return services.GetRequiredKeyedService<StreamsApplication>(id);
     }
 
     private static bool Check(string applicationId, StreamsOptions options)

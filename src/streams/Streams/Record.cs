@@ -12,8 +12,13 @@ public readonly struct Record<TKey, TValue>
     {
     }
 
-    internal Record(Maybe<TKey> key, Maybe<TValue> value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
-        (MaybeKey, MaybeValue, TimestampMs, Headers) = (key, value, timestampMs, headers);
+    internal Record(Maybe<TKey> key, Maybe<TValue> value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        MaybeKey = key;
+        MaybeValue = value;
+        TimestampMs = timestampMs;
+        Headers = headers;
+    }
 
     /// <summary>The type's default where <see cref="HasKey"/> is false.</summary>
     public TKey Key => MaybeKey.Value;

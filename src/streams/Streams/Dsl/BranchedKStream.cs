@@ -6,17 +6,23 @@ public sealed class BranchedKStream<TKey, TValue>
     private readonly List<Func<TKey, TValue, bool>?> _conditions;
     private readonly Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> _add;
 
-    internal BranchedKStream(List<Func<TKey, TValue, bool>?> conditions, Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> add) =>
-        (_conditions, _add) = (conditions, add);
+    internal BranchedKStream(List<Func<TKey, TValue, bool>?> conditions, Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> add)
+    {
+        _conditions = conditions;
+        _add = add;
+    }
 
     /// <summary>Takes the records that no branch before has taken and for which the condition holds.</summary>
     /// <param name="name">The suffix of the step's name.</param>
     /// <exception cref="InvalidOperationException">The default branch was added before.</exception>
     public BranchedKStream<TKey, TValue> Branch(Func<TKey, TValue, bool> predicate, out KStream<TKey, TValue> branch, string? name = null)
     {
-        branch = _conditions.Contains(null)
-            ? throw new InvalidOperationException("The default branch takes all that is left, and comes last.")
-            : _add(name ?? $"{_conditions.Count + 1}", predicate);
+        if (_conditions.Contains(null))
+        {
+            throw new InvalidOperationException("The default branch takes all that is left, and comes last.");
+        }
+
+        branch = _add(name ?? $"{_conditions.Count + 1}", predicate);
         return this;
     }
 

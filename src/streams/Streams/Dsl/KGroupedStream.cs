@@ -11,8 +11,14 @@ public sealed partial class KGroupedStream<TKey, TValue>
     private readonly ISerde<TValue>? _values;
     private readonly string? _name;
 
-    internal KGroupedStream(StreamsBuilder builder, KStream<TKey, TValue> stream, ISerde<TKey>? keys, ISerde<TValue>? values, string? name) =>
-        (_builder, _stream, _keys, _values, _name) = (builder, stream, keys, values, name);
+    internal KGroupedStream(StreamsBuilder builder, KStream<TKey, TValue> stream, ISerde<TKey>? keys, ISerde<TValue>? values, string? name)
+    {
+        _builder = builder;
+        _stream = stream;
+        _keys = keys;
+        _values = values;
+        _name = name;
+    }
 
     private ISerde<TKey> Keys => _keys ?? _builder.Serdes.For<TKey>();
 

@@ -11,8 +11,14 @@ public sealed class KGroupedTable<TKey, TValue>
     private readonly ISerde<TValue> _values;
     private readonly string? _name;
 
-    internal KGroupedTable(StreamsBuilder builder, NodeDefinition node, ISerde<TKey> keys, ISerde<TValue> values, string? name) =>
-        (_builder, _node, _keys, _values, _name) = (builder, node, keys, values, name);
+    internal KGroupedTable(StreamsBuilder builder, NodeDefinition node, ISerde<TKey> keys, ISerde<TValue> values, string? name)
+    {
+        _builder = builder;
+        _node = node;
+        _keys = keys;
+        _values = values;
+        _name = name;
+    }
 
     /// <summary>How many entries each group has now.</summary>
     public KTable<TKey, long> Count(Materialized<TKey, long>? store = null, string? name = null) =>

@@ -57,8 +57,11 @@ public sealed partial class KStream<TKey, TValue>
         KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, JoinKind kind,
         StreamJoined<TKey, TValue, TOther>? options, string? name)
     {
-        var (keys, values, otherValues) = (options?.Keys ?? Keys, options?.Values ?? Values, options?.OtherValues ?? other.Values);
-        var (isLeft, isOuter) = (kind != JoinKind.Inner, kind == JoinKind.Outer);
+        var keys = options?.Keys ?? Keys;
+        var values = options?.Values ?? Values;
+        var otherValues = options?.OtherValues ?? other.Values;
+        var isLeft = kind != JoinKind.Inner;
+        var isOuter = kind == JoinKind.Outer;
         var hasOneStore = options is { HasOneStore: true };
         if (hasOneStore && (isLeft || !ReferenceEquals(this, other) || (_isRekeyed && name is not null)))
         {
@@ -72,13 +75,15 @@ public sealed partial class KStream<TKey, TValue>
         var sources = left._sources.Union(right._sources);
         _builder.Topology.Copartition(sources);
 
-        var (thisSuffix, otherSuffix) = (isOuter ? "-outer-this-join" : "-this-join", isLeft ? "-outer-other-join" : "-other-join");
+        var thisSuffix = isOuter ? "-outer-this-join" : "-this-join";
+        var otherSuffix = isLeft ? "-outer-other-join" : "-other-join";
         var thisWindow = _builder.NameOf(name is null ? null : name + "-this-windowed", "KSTREAM-WINDOWED-");
         var otherWindow = _builder.NameOf(name is null ? null : name + "-other-windowed", "KSTREAM-WINDOWED-");
         var number = _builder.NewName("");
-        var (thisMadeUp, otherMadeUp) = ((isOuter ? "KSTREAM-OUTERTHIS-" : "KSTREAM-JOINTHIS-") + number, _builder.NewName(isLeft
+        var thisMadeUp = (isOuter ? "KSTREAM-OUTERTHIS-" : "KSTREAM-JOINTHIS-") + number;
+        var otherMadeUp = _builder.NewName(isLeft
             ? "KSTREAM-OUTEROTHER-"
-            : "KSTREAM-JOINOTHER-"));
+            : "KSTREAM-JOINOTHER-");
         var merge = _builder.NameOf(name is null ? null : name + "-merge", "KSTREAM-MERGE-");
         var storeName = options?.StoreName;
         var thisStore = (storeName is null ? thisMadeUp : storeName + thisSuffix) + "-store";

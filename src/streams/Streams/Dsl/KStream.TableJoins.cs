@@ -47,7 +47,8 @@ public sealed partial class KStream<TKey, TValue>
         var sources = from._sources.Union(table.Sources);
         _builder.Topology.Copartition(sources);
         var step = _builder.NameOf(name, isLeft ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-");
-        var (buffer, graceMs) = (grace is null ? null : step + "-Buffer", (long)(grace ?? default).TotalMilliseconds);
+        var buffer = grace is null ? null : step + "-Buffer";
+        var graceMs = (long)(grace ?? default).TotalMilliseconds;
         var node = from.Add(
             step, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey,
                 join, isLeft, buffer, graceMs));

@@ -16,8 +16,15 @@ public sealed partial class KStream<TKey, TValue>
     private readonly bool _isRekeyed;
 
     internal KStream(
-        StreamsBuilder builder, NodeDefinition node, ISerde<TKey>? keys, ISerde<TValue>? values, ImmutableHashSet<string> sources, bool isRekeyed) =>
-        (_builder, _node, _keys, _values, _sources, _isRekeyed) = (builder, node, keys, values, sources, isRekeyed);
+        StreamsBuilder builder, NodeDefinition node, ISerde<TKey>? keys, ISerde<TValue>? values, ImmutableHashSet<string> sources, bool isRekeyed)
+    {
+        _builder = builder;
+        _node = node;
+        _keys = keys;
+        _values = values;
+        _sources = sources;
+        _isRekeyed = isRekeyed;
+    }
 
     private ISerde<TKey> Keys => _keys ?? _builder.Serdes.For<TKey>();
 
@@ -42,7 +49,8 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>Writes each record as a line of text, to the console where no writer is given.</summary>
     public void Print(TextWriter? writer = null, string? label = null, string? name = null)
     {
-        var (to, prefix) = (writer ?? Console.Out, label ?? _node.Name);
+        var to = writer ?? Console.Out;
+        var prefix = label ?? _node.Name;
         Add(_builder.NameOf(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => to.WriteLine($"[{prefix}]: {key}, {value}")));
     }
 
@@ -132,7 +140,8 @@ public sealed partial class KStream<TKey, TValue>
     {
         var tableName = _builder.NameOf(name, "KSTREAM-TOTABLE-");
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-TOTABLE-");
-        var (keys, values) = (store?.Keys ?? Keys, store?.Values ?? Values);
+        var keys = store?.Keys ?? Keys;
+        var values = store?.Values ?? Values;
         var from = _isRekeyed ? SendThrough(tableName, keys, values) : this;
         return _builder.AddTable(tableName, from._node, storeName, store, keys, values, from._sources);
     }
@@ -185,10 +194,14 @@ public sealed partial class KStream<TKey, TValue>
     {
         var topic = prefix.EndsWith("-repartition", StringComparison.Ordinal) ? prefix : prefix + "-repartition";
         // Consume the name indexes even if the steps are named after the topic.
-        var (sink, filter, source) = (_builder.NewName("KSTREAM-SINK-"), _builder.NewName("KSTREAM-FILTER-"), _builder.NewName("KSTREAM-SOURCE-"));
+        var sink = _builder.NewName("KSTREAM-SINK-");
+        var filter = _builder.NewName("KSTREAM-FILTER-");
+        var source = _builder.NewName("KSTREAM-SOURCE-");
         if (!IsGenerated(prefix))
         {
-            (sink, filter, source) = (topic + "-sink", topic + "-filter", topic + "-source");
+            sink = topic + "-sink";
+            filter = topic + "-filter";
+            source = topic + "-source";
         }
 
         _builder.Topology.AddInternalTopic(topic, partitions);

@@ -44,8 +44,10 @@ public sealed partial class KTable<TKey, TValue>
         const string Prefix = "KTABLE-FK-JOIN-";
         string NameOf(string suffix, string madeUp) => _builder.NameOf(name is null ? null : name + suffix, madeUp);
         var topology = _builder.Topology;
-        var (keys, values) = (_keys ?? _builder.Serdes.For<TKey>(), _values ?? _builder.Serdes.For<TValue>());
-        var (otherKeys, otherValues) = (other._keys ?? _builder.Serdes.For<TOtherKey>(), other._values ?? _builder.Serdes.For<TOther>());
+        var keys = _keys ?? _builder.Serdes.For<TKey>();
+        var values = _values ?? _builder.Serdes.For<TValue>();
+        var otherKeys = other._keys ?? _builder.Serdes.For<TOtherKey>();
+        var otherValues = other._values ?? _builder.Serdes.For<TOther>();
         other.View.EnableOldValues(evenIfStored: true);
         View.EnableOldValues(evenIfStored: true);
 

@@ -17,7 +17,8 @@ public sealed partial class KTable<TKey, TValue>
         };
         View.EnableOldValues(evenIfStored: true);
         var node = Add(nodeName, () => new Suppress<TKey, TValue>(store, suppressed, config, Milliseconds.Of(wait)));
-        var (keys, values) = (_keys ?? _builder.Serdes.For<TKey>(), _values ?? _builder.Serdes.For<TValue>());
+        var keys = _keys ?? _builder.Serdes.For<TKey>();
+        var values = _values ?? _builder.Serdes.For<TValue>();
         _builder.Topology.AddStore(
             new StoreDefinition<SuppressBuffer<TKey, TValue>>(
                 store,
@@ -32,8 +33,13 @@ public sealed partial class KTable<TKey, TValue>
         return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, store), _keys, _values, _sources);
     }
 
-    private TimeSpan WindowsCloseAfter() =>
-        typeof(IWindowed).IsAssignableFrom(typeof(TKey)) && WindowClose.After(_builder.Topology, _node) is { } time
-            ? time
-            : throw new StreamsException($"The table {_node.Name} has no windows that close. {nameof(Suppressed.UntilTimeLimit)} is for all tables.");
+    private TimeSpan WindowsCloseAfter()
+    {
+        if (!typeof(IWindowed).IsAssignableFrom(typeof(TKey)) || WindowClose.After(_builder.Topology, _node) is not { } time)
+        {
+            throw new StreamsException($"The table {_node.Name} has no windows that close. {nameof(Suppressed.UntilTimeLimit)} is for all tables.");
+        }
+
+        return time;
+    }
 }

@@ -14,8 +14,15 @@ public sealed partial class KTable<TKey, TValue>
 
     internal KTable(
         StreamsBuilder builder, NodeDefinition node, TableView<TKey, TValue> view, ISerde<TKey>? keys, ISerde<TValue>? values,
-        ImmutableHashSet<string> sources) =>
-        (_builder, _node, View, _keys, _values, _sources) = (builder, node, view, keys, values, sources);
+        ImmutableHashSet<string> sources)
+    {
+        _builder = builder;
+        _node = node;
+        View = view;
+        _keys = keys;
+        _values = values;
+        _sources = sources;
+    }
 
     internal TableView<TKey, TValue> View { get; }
 

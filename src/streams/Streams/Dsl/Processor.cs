@@ -26,7 +26,11 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     private readonly TaskContext _task;
     private readonly Action<Record<TKeyOut, TValueOut>, string?> _forward;
 
-    internal ProcessorContext(TaskContext task, Action<Record<TKeyOut, TValueOut>, string?> forward) => (_task, _forward) = (task, forward);
+    internal ProcessorContext(TaskContext task, Action<Record<TKeyOut, TValueOut>, string?> forward)
+    {
+        _task = task;
+        _forward = forward;
+    }
 
     /// <summary>The id that the application was started with.</summary>
     public string ApplicationId => _task.ApplicationId;

@@ -10,8 +10,13 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     private readonly SessionWindows _windows;
     private readonly EmitStrategy _emit;
 
-    internal SessionWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit) =>
-        (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
+    internal SessionWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit)
+    {
+        _builder = builder;
+        _group = group;
+        _windows = windows;
+        _emit = emit;
+    }
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Count"/>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)

@@ -10,8 +10,13 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     private readonly Windows _windows;
     private readonly EmitStrategy _emit;
 
-    internal TimeWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit) =>
-        (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
+    internal TimeWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit)
+    {
+        _builder = builder;
+        _group = group;
+        _windows = windows;
+        _emit = emit;
+    }
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Count"/>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)

@@ -6,7 +6,11 @@ public sealed class TimeWindowedCoGroupedKStream<TKey, TResult>
     private readonly CoGroupedKStream<TKey, TResult> _group;
     private readonly Windows _windows;
 
-    internal TimeWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, Windows windows) => (_group, _windows) = (group, windows);
+    internal TimeWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, Windows windows)
+    {
+        _group = group;
+        _windows = windows;
+    }
 
     /// <summary>Aggregates the records of each key and window.</summary>
     /// <param name="initial">The initial aggregate of a window.</param>
@@ -31,7 +35,11 @@ public sealed class SessionWindowedCoGroupedKStream<TKey, TResult>
     private readonly CoGroupedKStream<TKey, TResult> _group;
     private readonly SessionWindows _windows;
 
-    internal SessionWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, SessionWindows windows) => (_group, _windows) = (group, windows);
+    internal SessionWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, SessionWindows windows)
+    {
+        _group = group;
+        _windows = windows;
+    }
 
     /// <summary>Aggregates the records of each session.</summary>
     /// <param name="initial">The initial aggregate of a session.</param>

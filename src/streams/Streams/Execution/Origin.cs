@@ -56,7 +56,8 @@ internal sealed class OriginHeaders(TimedTopic topic, TaskContext context)
         var limitMs = Math.Min(context.Watermarks.Lowest(_feeding), context.Calls.FirstHeldMs);
         if (_alone is null || limitMs != _limitMs)
         {
-            (_alone, _limitMs) = ([new Origin(context.Id.Partition, limitMs).HeaderFor(topic)], limitMs);
+            _alone = [new Origin(context.Id.Partition, limitMs).HeaderFor(topic)];
+            _limitMs = limitMs;
         }
 
         return headers.Count == 0 ? _alone : [.. headers, _alone[0]];

@@ -50,7 +50,11 @@ internal abstract class PartitionQueue(TopicPartition partition)
     protected Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> Next => _owned.Count > 0 ? _owned : _borrowed;
 
     /// <summary>Restores the partition time that another task had reached.</summary>
-    public void Restore(long timeMs) => (DoneTimeMs, LatestMs) = (Math.Max(DoneTimeMs, timeMs), Math.Max(LatestMs, timeMs));
+    public void Restore(long timeMs)
+    {
+        DoneTimeMs = Math.Max(DoneTimeMs, timeMs);
+        LatestMs = Math.Max(LatestMs, timeMs);
+    }
 
     /// <summary>Marks all offsets below this one as processed.</summary>
     public void BeginAt(long offset) => DoneOffset = offset;
@@ -105,7 +109,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             if (!_hasHead)
             {
-                (_head, _hasHead) = (Decode(Next.Peek()), true);
+                _head = Decode(Next.Peek());
+                _hasHead = true;
             }
 
             return ref _head;
@@ -116,9 +121,11 @@ internal sealed class PartitionQueue<TKey, TValue>(
     {
         var (record, error, origin) = Head;
         var raw = Next.Dequeue();
-        (_head, _hasHead) = (default, false);
+        _head = default;
+        _hasHead = false;
         context.Take(raw);
-        (context.Source, TakenOffset) = ((Partition, raw.Offset), raw.Offset);
+        context.Source = (Partition, raw.Offset);
+        TakenOffset = raw.Offset;
         if (error is not null)
         {
             var failed = new FailedRecord(context.CurrentRecord!, error) { IsOfKey = _isKeyUnreadable };
@@ -146,7 +153,9 @@ internal sealed class PartitionQueue<TKey, TValue>(
             context.Watermarks.WriterMs = -1;
         }
 
-        (DoneOffset, DoneEpoch, DoneTimeMs) = (raw.Offset + 1, raw.LeaderEpoch, Math.Max(DoneTimeMs, record.TimestampMs));
+        DoneOffset = raw.Offset + 1;
+        DoneEpoch = raw.LeaderEpoch;
+        DoneTimeMs = Math.Max(DoneTimeMs, record.TimestampMs);
     }
 
     private void Process(in Record<TKey, TValue> record)

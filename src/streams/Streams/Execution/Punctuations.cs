@@ -21,7 +21,8 @@ internal sealed class Punctuations(TimeProvider time)
     public IDisposable Add(TimeSpan interval, PunctuationTime by, long streamTimeMs, Action<DateTimeOffset> action, DateTimeOffset? start = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1));
-        var (intervalMs, nowMs) = ((long)interval.TotalMilliseconds, by == PunctuationTime.Clock ? NowMs : streamTimeMs);
+        var intervalMs = (long)interval.TotalMilliseconds;
+        var nowMs = by == PunctuationTime.Clock ? NowMs : streamTimeMs;
         // With stream time and no start, the first call follows the next record with a timestamp.
         var next = start?.ToUnixTimeMilliseconds() ?? (by == PunctuationTime.Clock ? nowMs + intervalMs : 0);
         if (start is not null && next < nowMs)
@@ -51,7 +52,8 @@ internal sealed class Punctuations(TimeProvider time)
 
         foreach (var entry in _entries.Where(entry => entry.By == by && entry.NextMs <= nowMs && nowMs >= 0).OrderBy(entry => entry.NextMs).ToList())
         {
-            (any, entry.AwaitsStart) = (true, false);
+            any = true;
+            entry.AwaitsStart = false;
             // Missed calls are not made up for.
             entry.NextMs += entry.IntervalMs;
             if (entry.NextMs <= nowMs)

@@ -28,7 +28,9 @@ internal sealed class StreamTask
     /// <param name="definitions">The steps of one part.</param>
     public StreamTask(Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
     {
-        (Context, _errors, context.Errors) = (context, errors, errors);
+        Context = context;
+        _errors = errors;
+        context.Errors = errors;
         var names = _names = topology.NamesFor(context.ApplicationId);
         var nodes = definitions.ToDictionary(definition => definition, definition => definition.Create(names));
         var isGlobal = nodes.Keys.Any(node => node is GlobalTableDefinition);
@@ -63,7 +65,8 @@ internal sealed class StreamTask
 
         foreach (var (definition, node) in nodes)
         {
-            (node.Name, node.IsBehindState) = (definition.Name, behindState.Contains(definition));
+            node.Name = definition.Name;
+            node.IsBehindState = behindState.Contains(definition);
             definition.Children.ForEach(child => node.Attach(nodes[child]));
             _nodes.Add(node);
         }
@@ -273,7 +276,8 @@ internal sealed class StreamTask
             if (queue.Watermark is { } watermark)
             {
                 watermark.Follow(DoneOffsetOf(queue));
-                (timed, nextMs) = (queue, Math.Min(nextMs, watermark.NextMs));
+                timed = queue;
+                nextMs = Math.Min(nextMs, watermark.NextMs);
             }
         }
 
@@ -282,7 +286,9 @@ internal sealed class StreamTask
             _limitMs = nextMs;
             // Use a placeholder as the current record, so that a failing result can be skipped as if a record had closed its window. Its dead
             // letter has no key or value.
-            var (partition, offset, time) = (timed.Partition, timed.DoneOffset ?? 0, DateTimeOffset.FromUnixTimeMilliseconds(_limitMs));
+            var partition = timed.Partition;
+            var offset = timed.DoneOffset ?? 0;
+            var time = DateTimeOffset.FromUnixTimeMilliseconds(_limitMs);
             var none = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
             (Context.CurrentRecord, Context.Source, Context.RecordTimeMs) = (none, null, _limitMs);
             _nodes.ForEach(node => node.CloseDue(_limitMs));
@@ -297,7 +303,8 @@ internal sealed class StreamTask
     /// <summary>All steps that get records from the given ones, directly or not.</summary>
     private static HashSet<NodeDefinition> Behind(IEnumerable<NodeDefinition> steps)
     {
-        var (found, waiting) = (new HashSet<NodeDefinition>(), new Stack<NodeDefinition>(steps));
+        var found = new HashSet<NodeDefinition>();
+        var waiting = new Stack<NodeDefinition>(steps);
         while (waiting.TryPop(out var step))
         {
             foreach (var child in step.Children.Where(found.Add))

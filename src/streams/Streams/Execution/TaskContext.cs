@@ -76,7 +76,11 @@ internal sealed class TaskContext(
             return _currentRecord;
         }
 
-        set => (_currentRecord, _borrowed) = (value, null);
+        set
+        {
+            _currentRecord = value;
+            _borrowed = null;
+        }
     }
 
     /// <summary>The time of the current record; that of the call, for what a punctuation writes.</summary>

@@ -49,7 +49,8 @@ internal static class TaskTimes
     /// <returns>The latest time of the partition whose offset it is; -1 where it is not known.</returns>
     public static long Read(string text, TaskContext context)
     {
-        var (streamTimeMs, partitionTimeMs) = (-1L, (long?)null);
+        var streamTimeMs = -1L;
+        long? partitionTimeMs = null;
         var steps = new Dictionary<string, long>();
         foreach (var (name, time) in Parts(text))
         {

@@ -50,9 +50,16 @@ internal static class SubscriptionFormat
         }
     }
 
-    public static byte VersionOf(ReadOnlySpan<byte> bytes, byte latest) => (byte)(bytes[0] & ~NoHash) is var version && version <= latest
-        ? version
-        : throw new FormatException($"A message of a foreign-key join has version {version}, and {latest} is the latest that is known here.");
+    public static byte VersionOf(ReadOnlySpan<byte> bytes, byte latest)
+    {
+        var version = (byte)(bytes[0] & ~NoHash);
+        if (version > latest)
+        {
+            throw new FormatException($"A message of a foreign-key join has version {version}, and {latest} is the latest that is known here.");
+        }
+
+        return version;
+    }
 
     public static UInt128? ReadHash(ReadOnlySpan<byte> bytes, ref int offset)
     {

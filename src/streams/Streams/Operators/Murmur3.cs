@@ -15,7 +15,8 @@ internal static class Murmur3
 
     public static UInt128 Hash(ReadOnlySpan<byte> data)
     {
-        var (h1, h2) = (Seed, Seed);
+        var h1 = Seed;
+        var h2 = Seed;
         var rest = data;
         for (; rest.Length >= 16; rest = rest[16..])
         {

@@ -76,8 +76,10 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     /// <summary>A record's session spans the record and all sessions within the gap of it, and replaces those (KIP-94).</summary>
     private void Add(in Record<TKey, TValue> record, long closedUntilMs)
     {
-        var (key, timeMs) = (record.Key, record.TimestampMs);
-        var (fromMs, toMs) = (Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks)), Milliseconds.Add(timeMs, _gapMs));
+        var key = record.Key;
+        var timeMs = record.TimestampMs;
+        var fromMs = Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks));
+        var toMs = Milliseconds.Add(timeMs, _gapMs);
         var neighbours = _store.Find(key, fromMs, toMs);
         var session = neighbours.Aggregate(
             new Window(timeMs, timeMs),

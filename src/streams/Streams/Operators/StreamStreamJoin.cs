@@ -8,8 +8,11 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
     private JoinWindowStore<TKey, TValue> _store = null!;
     private Watermarks _watermarks = null!;
 
-    public override void Open(TaskContext context) =>
-        (_store, _watermarks) = (context.Store<JoinWindowStore<TKey, TValue>>(store), context.Watermarks);
+    public override void Open(TaskContext context)
+    {
+        _store = context.Store<JoinWindowStore<TKey, TValue>>(store);
+        _watermarks = context.Watermarks;
+    }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -107,7 +110,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             ForwardClosed(NowMs, timeMs, record.Headers);
         }
 
-        var (firstMs, lastMs) = (Math.Max(0, timeMs - _beforeMs), Math.Max(0, timeMs + _afterMs));
+        var firstMs = Math.Max(0, timeMs - _beforeMs);
+        var lastMs = Math.Max(0, timeMs + _afterMs);
         // A late record does not wait: the other side's store may already have removed its possible partners.
         var outcome = _unmatched is not null && lastMs >= NowMs ? Outcome.NoPartnerYet : Outcome.NoPartner;
         foreach (var (partnerMs, partner) in _others.Fetch(record.Key, Math.Max(firstMs, _others.FirstFor(_context.Watermarks)), lastMs))

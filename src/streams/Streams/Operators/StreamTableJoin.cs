@@ -36,10 +36,12 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
             return;
         }
 
-        var (source, timestamp) = (_context.Source, _context.RecordTimeMs);
+        var source = _context.Source;
+        var timestamp = _context.RecordTimeMs;
         foreach (var due in _buffer.FindUntil(_buffer.LatestMs - graceMs))
         {
-            (_context.Source, _context.RecordTimeMs) = (due.Source, due.Record.TimestampMs);
+            _context.Source = due.Source;
+            _context.RecordTimeMs = due.Record.TimestampMs;
             try
             {
                 Join(due.Record, keyOf(due.Record));
@@ -52,7 +54,8 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
             _buffer.Remove(due.Entry, timestamp);
         }
 
-        (_context.Source, _context.RecordTimeMs) = (source, timestamp);
+        _context.Source = source;
+        _context.RecordTimeMs = timestamp;
     }
 
     private void Join(in Record<TKey, TValue> record, in Maybe<TTableKey> key)

@@ -58,8 +58,10 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
         // Emit no deletion for a window that was deleted before it closed, because it was never emitted.
         if (record.Value.New.Has || !suppressed.UntilClose)
         {
-            var (sourceInHand, timeInHand) = (_context.Source, _context.RecordTimeMs);
-            (_context.Source, _context.RecordTimeMs) = (source, record.TimestampMs);
+            var sourceInHand = _context.Source;
+            var timeInHand = _context.RecordTimeMs;
+            _context.Source = source;
+            _context.RecordTimeMs = record.TimestampMs;
             try
             {
                 Forward(record);
@@ -69,7 +71,8 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
                 _context.Skip(e);
             }
 
-            (_context.Source, _context.RecordTimeMs) = (sourceInHand, timeInHand);
+            _context.Source = sourceInHand;
+            _context.RecordTimeMs = timeInHand;
         }
 
         _buffer.RemoveFirst();

@@ -107,7 +107,8 @@ internal sealed class JoinGetter<TKey, TValue, TOther, TResult>(
 
     public override Stamped<TResult> Get(TKey key)
     {
-        var (value, other) = (values.Get(key), others.Get(key));
+        var value = values.Get(key);
+        var other = others.Get(key);
         var isThere = kind switch
         {
             JoinKind.Inner => value.Has && other.Has,

@@ -151,7 +151,8 @@ internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
 
     public void Write((TKey Key, TState State) value, IBufferWriter<byte> destination)
     {
-        var (key, both) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+        var key = new ArrayBufferWriter<byte>();
+        var both = new ArrayBufferWriter<byte>();
         keys.Write(value.Key, key);
         StateBytes.WriteBytes(both, key.WrittenSpan);
         destination.Write(both.WrittenSpan);

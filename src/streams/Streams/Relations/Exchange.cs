@@ -111,7 +111,8 @@ internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int w
 
             var writer = StateBytes.ReadNumber(ref entries);
             _watermarksMs[writer < writers ? writer : throw RelationStore.MorePartitions(writers)] = StateBytes.ReadNumber(ref entries);
-            if (_watermarksMs.Min() is var lowestMs && lowestMs > _watermarkMs)
+            var lowestMs = _watermarksMs.Min();
+            if (lowestMs > _watermarkMs)
             {
                 _watermarkMs = lowestMs;
                 Output.Advance(lowestMs);

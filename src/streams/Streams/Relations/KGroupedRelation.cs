@@ -13,15 +13,21 @@ public sealed class KGroupedRelation<TKey, T>
     private readonly ISerde<TKey> _keys;
     private readonly Func<TKey, long>? _closesAtMs;
 
-    internal KGroupedRelation(KRelation<T> relation, Func<T, TKey> key, ISerde<TKey> keys, Func<TKey, long>? closesAtMs) =>
-        (_relation, _key, _keys, _closesAtMs) = (relation, key, keys, closesAtMs);
+    internal KGroupedRelation(KRelation<T> relation, Func<T, TKey> key, ISerde<TKey> keys, Func<TKey, long>? closesAtMs)
+    {
+        _relation = relation;
+        _key = key;
+        _keys = keys;
+        _closesAtMs = closesAtMs;
+    }
 
     private SerdeSource Formats => _relation.Node.Builder.Serdes;
 
     /// <summary>One result for each group that has rows.</summary>
     public KRelation<TResult> Aggregate<TState, TResult>(RelationAggregator<T, TState, TResult> aggregator, ISerde<TResult>? rows = null)
     {
-        var (results, isAppendOnly) = (rows ?? Formats.For<TResult>(), _relation.IsAppendOnly);
+        var results = rows ?? Formats.For<TResult>();
+        var isAppendOnly = _relation.IsAppendOnly;
         return Step(
             "AGGREGATE",
             results,
@@ -57,7 +63,8 @@ public sealed class KGroupedRelation<TKey, T>
     /// <summary>Each row with a value that depends on its neighbours. A row that arrives late corrects the values around it.</summary>
     public KRelation<TResult> Over<TValue, TResult>(RowWindow<T, TValue> window, Func<T, TValue, TResult> select, ISerde<TResult>? rows = null)
     {
-        var (input, complete) = (_relation.Rows, window with { Values = window.Values ?? Formats.For<TValue>() });
+        var input = _relation.Rows;
+        var complete = window with { Values = window.Values ?? Formats.For<TValue>() };
         return Step("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, input, complete, select));
     }
 
@@ -87,7 +94,8 @@ public sealed class KGroupedRelation<TKey, T>
     private KRelation<TResult> Top<TResult>(TopRule<T> rule, Func<T, long, TResult> select, ISerde<TResult>? rows)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(rule.Limit, "limit");
-        var (input, isAppendOnly) = (_relation.Rows, _relation.IsAppendOnly);
+        var input = _relation.Rows;
+        var isAppendOnly = _relation.IsAppendOnly;
         return Step("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, input, isAppendOnly, rule, select));
     }
 

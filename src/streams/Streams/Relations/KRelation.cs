@@ -13,7 +13,12 @@ public sealed class KRelation<T>
 {
     private readonly ISerde<T>? _rows;
 
-    internal KRelation(RelationNode node, ISerde<T>? rows, bool isAppendOnly) => (Node, _rows, IsAppendOnly) = (node, rows, isAppendOnly);
+    internal KRelation(RelationNode node, ISerde<T>? rows, bool isAppendOnly)
+    {
+        Node = node;
+        _rows = rows;
+        IsAppendOnly = isAppendOnly;
+    }
 
     /// <summary>Whether rows are never removed. Operators then keep less state.</summary>
     public bool IsAppendOnly { get; }
@@ -55,9 +60,12 @@ public sealed class KRelation<T>
     public KRelation<T> WithWatermark(Func<T, long> timeMs, TimeSpan grace)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
-        var graceMs = IsAppendOnly
-            ? (long)grace.TotalMilliseconds
-            : throw new InvalidOperationException("Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
+        if (!IsAppendOnly)
+        {
+            throw new InvalidOperationException("Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
+        }
+
+        var graceMs = (long)grace.TotalMilliseconds;
         var node = Node.ThenStored<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
         return new(node, _rows, isAppendOnly: true);
     }
@@ -92,7 +100,8 @@ public sealed class KRelation<T>
     /// <param name="keys">Null for the builder's format.</param>
     public KStream<TKey, T> ToUpserts<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null)
     {
-        var (keyFormat, rowFormat) = (keys ?? Node.Builder.Serdes.For<TKey>(), Rows);
+        var keyFormat = keys ?? Node.Builder.Serdes.For<TKey>();
+        var rowFormat = Rows;
         return Node.ToStream("UPSERTS", () => new UpsertRecords<T, TKey>(key, keyFormat, rowFormat), keyFormat, rowFormat);
     }
 }
@@ -132,7 +141,8 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         var topic = $"KRELATION-{Builder.Topology.InternalTopics.Count}-repartition";
         Builder.Topology.AddInternalTopic(topic, Partitions);
         var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
-        var (targets, entries) = (Serdes.For<int>(), Serdes.For<byte[]>());
+        var targets = Serdes.For<int>();
+        var entries = Serdes.For<byte[]>();
         // A test driver has one partition, whatever the count.
         var sink = new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, targets, entries, (_, to, _, count) => to % count);
         Builder.Topology.Add(sink, writer);

@@ -34,14 +34,20 @@ public sealed class GroupValues
     private readonly bool _isAppendOnly;
     private Dictionary<int, (object Values, Action Save)>? _sorted;
 
-    internal GroupValues(RelationStore store, byte[] prefix, bool isAppendOnly) => (_store, _prefix, _isAppendOnly) = (store, prefix, isAppendOnly);
+    internal GroupValues(RelationStore store, byte[] prefix, bool isAppendOnly)
+    {
+        _store = store;
+        _prefix = prefix;
+        _isAppendOnly = isAppendOnly;
+    }
 
     /// <summary>Adds or removes copies of a value in a multiset that only counts them. Values are equal if their bytes are.</summary>
     /// <returns>Whether the first copy was added, or the last one removed.</returns>
     /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
     public bool AddDistinct<TValue>(int multiset, TValue value, ISerde<TValue> format, long count)
     {
-        var (key, bytes) = (_store.KeyBuffer, _store.ValueBuffer);
+        var key = _store.KeyBuffer;
+        var bytes = _store.ValueBuffer;
         bytes.ResetWrittenCount();
         format.Write(value, bytes);
         key.ResetWrittenCount();

@@ -62,7 +62,8 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
         }
 
         _held.Clear();
-        (_heldBytes, _removed) = (0, 0);
+        _heldBytes = 0;
+        _removed = 0;
         return true;
     }
 

@@ -23,8 +23,12 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     private readonly ArrayBufferWriter<byte> _key = new();
 
     private RelationStore(string name, ByteMap entries, TaskContext context, Changelog? changelog)
-        : base(name, entries, Serdes.For<byte[]>(), Serdes.For<byte[]>(), context, changelog) =>
-        (_entries, _changelog, _context) = (entries, changelog, context);
+        : base(name, entries, Serdes.For<byte[]>(), Serdes.For<byte[]>(), context, changelog)
+    {
+        _entries = entries;
+        _changelog = changelog;
+        _context = context;
+    }
 
     /// <summary>An estimate of the memory that the step's cached groups take. The step resets it.</summary>
     public long CachedBytes { get; set; }
@@ -45,8 +49,16 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     public static RelationStore Open(TaskContext context, string name) => RequireExactlyOnce(context).Store<RelationStore>(name);
 
     /// <exception cref="StreamsException">Records may be processed twice.</exception>
-    public static TaskContext RequireExactlyOnce(TaskContext context) => !context.IsAtLeastOnce ? context : throw new StreamsException(
-        $"A relation with state needs {nameof(StreamsOptions)}.{nameof(StreamsOptions.ExactlyOnce)}: a change that is applied twice stays wrong.");
+    public static TaskContext RequireExactlyOnce(TaskContext context)
+    {
+        if (context.IsAtLeastOnce)
+        {
+            throw new StreamsException(
+                $"A relation with state needs {nameof(StreamsOptions)}.{nameof(StreamsOptions.ExactlyOnce)}: a change that is applied twice stays wrong.");
+        }
+
+        return context;
+    }
 
     public static StreamsException MorePartitions(int partitions) => new(
         $"An input topic has more than the {partitions} partitions that this relation was built for. Its state has to be computed anew.");
@@ -151,7 +163,8 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     private void Put(ReadOnlyMemory<byte> key, int more, ReadOnlySpan<byte> bytes)
     {
         // Up to 63 further chunks take one byte, and the 8,192 of the largest array take three.
-        var (timeMs, header) = (Math.Max(0, _context.RecordTimeMs), more < 64 ? 1 : more < 8192 ? 2 : 3);
+        var timeMs = Math.Max(0, _context.RecordTimeMs);
+        var header = more < 64 ? 1 : more < 8192 ? 2 : 3;
         var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + header + bytes.Length);
         BinaryPrimitives.WriteInt64BigEndian(entry, timeMs);
         for (var i = 0; i < header; i++)

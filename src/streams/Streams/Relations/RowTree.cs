@@ -123,7 +123,12 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         }
 
         Touch(page);
-        return stored.Count >= 0 ? stored : throw RelationStore.MissingRow();
+        if (stored.Count < 0)
+        {
+            throw RelationStore.MissingRow();
+        }
+
+        return stored;
     }
 
     private StoredRow<T> ChangeChild(RowPage<T> page, int index, StoredRow<T> row, long count, bool appends)
@@ -168,7 +173,8 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>As a binary search of a list. The first row of an inner page counts as lower than all.</summary>
     private int Find(RowPage<T> page, StoredRow<T> row)
     {
-        var (low, high) = (page.IsInner ? 1 : 0, page.Rows.Count - 1);
+        var low = page.IsInner ? 1 : 0;
+        var high = page.Rows.Count - 1;
         while (low <= high)
         {
             var middle = (low + high) / 2;

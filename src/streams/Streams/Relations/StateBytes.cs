@@ -30,7 +30,8 @@ internal static class StateBytes
 
     public static long ReadNumber(ref ReadOnlySpan<byte> from)
     {
-        var (bits, length) = (0UL, 0);
+        var bits = 0UL;
+        var length = 0;
         do
         {
             bits |= (ulong)(from[length] & 0x7F) << (7 * length);

@@ -50,7 +50,8 @@ internal sealed class TopRows<T, TResult>(
             return;
         }
 
-        var (tree, current) = (group.Tree, Rank(group.Tree, out var isFull));
+        var tree = group.Tree;
+        var current = Rank(group.Tree, out var isFull);
         EmitDifference(tree, group.Emitted, current);
         if (isAppendOnly && isFull)
         {
@@ -66,7 +67,9 @@ internal sealed class TopRows<T, TResult>(
     /// <param name="isFull">Whether a row behind them would be left out.</param>
     private List<Ranked> Rank(RowTree<T> tree, out bool isFull)
     {
-        var (ranked, before, rank) = (new List<Ranked>(), 0L, 0L);
+        var ranked = new List<Ranked>();
+        var before = 0L;
+        var rank = 0L;
         foreach (var row in tree.From())
         {
             if (rule.Ranking == Ranking.RowNumber || ranked.Count == 0 || rule.Order.Compare(tree.RowOf(ranked[^1].Row), tree.RowOf(row)) != 0)

@@ -48,15 +48,20 @@ internal sealed class WindowRows<T, TValue, TResult>(
     private int Recompute(RowTree<T> tree, List<StoredRow<T>> changed, int next)
     {
         var (slice, first, previous) = ReachBack(tree, changed[next]);
-        var (end, lastChanged, distance) = (slice.Count, changed[next], 1L);
+        var end = slice.Count;
+        var lastChanged = changed[next];
+        var distance = 1L;
         using var later = tree.From(changed[next]).GetEnumerator();
         var hasMore = later.MoveNext();
         for (; hasMore; hasMore = later.MoveNext())
         {
-            var (row, isChanged) = (later.Current, false);
+            var row = later.Current;
+            var isChanged = false;
             for (; next < changed.Count && tree.Compare(changed[next], row) is <= 0 and var sign; next++)
             {
-                (lastChanged, distance, isChanged) = (changed[next], 1, sign == 0);
+                lastChanged = changed[next];
+                distance = 1;
+                isChanged = sign == 0;
             }
 
             if (!isChanged && !window.IsCumulative && window.Preceding?.Invoke(tree.RowOf(row), tree.RowOf(lastChanged), distance) != true)
@@ -99,7 +104,8 @@ internal sealed class WindowRows<T, TValue, TResult>(
             slice.Add(earlier.Current);
         }
 
-        var (affected, first) = (slice.Count, slice.Count == 0 ? changed : slice[^1]);
+        var affected = slice.Count;
+        var first = slice.Count == 0 ? changed : slice[^1];
         for (var distance = 1L; hasMore && Reaches(window.Preceding, tree, first, earlier.Current, distance); hasMore = earlier.MoveNext())
         {
             distance += earlier.Current.Count;

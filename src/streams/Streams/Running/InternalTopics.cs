@@ -138,7 +138,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         var open = setup.Topology.InternalTopics.Keys.ToHashSet();
         foreach (var topic in setup.Topology.InternalTopics.Keys)
         {
-            var (name, wanted) = (setup.Names.Of(topic), setup.Topology.InternalTopics[topic]);
+            var name = setup.Names.Of(topic);
+            var wanted = setup.Topology.InternalTopics[topic];
             var has = there.TryGetValue(name, out var count) || _read.TryGetValue(name, out count) ? count : (int?)null;
             if (has is not null && wanted is not null && has != wanted)
             {

@@ -55,7 +55,8 @@ internal readonly record struct Moment(long Timestamp, DateTimeOffset Utc)
     /// <summary>The elapsed time, by the clock that shows more.</summary>
     public TimeSpan Since(in Moment before, TimeProvider time)
     {
-        var (elapsed, passed) = (time.GetElapsedTime(before.Timestamp, Timestamp), Utc - before.Utc);
+        var elapsed = time.GetElapsedTime(before.Timestamp, Timestamp);
+        var passed = Utc - before.Utc;
         return elapsed > passed ? elapsed : passed;
     }
 }

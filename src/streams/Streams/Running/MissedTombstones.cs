@@ -119,7 +119,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             return [];
         }
 
-        var (live, size) = (new HashSet<UInt128>(), setup.Memory.CreateSize());
+        var live = new HashSet<UInt128>();
+        var size = setup.Memory.CreateSize();
         try
         {
             consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = start });

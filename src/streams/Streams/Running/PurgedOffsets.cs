@@ -15,7 +15,12 @@ internal static class PurgedOffsets
         var requests = new Dictionary<TopicPartition, ReadReplicaRequest>();
         var found = await client.Admin.Calls.ForEachAsync<TopicPartition, long>(
             "find the purged offset of", partitions, RouteAsync, SendAsync, cancellation);
-        return found.Errors.Values.FirstOrDefault(error => !IsUnknown(error.Code)) is { } failure ? throw failure : found.Values;
+        if (found.Errors.Values.FirstOrDefault(error => !IsUnknown(error.Code)) is { } failure)
+        {
+            throw failure;
+        }
+
+        return found.Values;
 
         // The usual route asks for metadata first, which would double the requests of each commit.
         async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteAsync(PendingKeys<TopicPartition> open, CancellationToken token)

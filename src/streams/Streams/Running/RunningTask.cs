@@ -19,7 +19,9 @@ internal sealed class RunningTask
     /// <param name="restoreEnded">Called on any thread when the restore has succeeded or failed.</param>
     public RunningTask(ThreadTask task, EmptyPartitions empty, StateRestorer restorer, Action restoreEnded, CancellationToken ending)
     {
-        (Made, Empty, _restoreEnded) = (task, empty, restoreEnded);
+        Made = task;
+        Empty = empty;
+        _restoreEnded = restoreEnded;
         _closing = CancellationTokenSource.CreateLinkedTokenSource(ending);
         _restoring = ServiceThreads.Inherited.Run(() => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
         _restoring.ConfigureAwait(false).GetAwaiter().OnCompleted(restoreEnded);

@@ -72,7 +72,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         }
 
         var queued = context.Memory.CreateSize();
-        var (readRecords, readBytes) = (0L, 0L);
+        var readRecords = 0L;
+        var readBytes = 0L;
         task.Open();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var monitor = new UpstreamMonitor(new ApplicationSetup(topology, application, client, options), () => context.Watermarks.All);

@@ -70,7 +70,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                 await PlanAsync(stopping);
             }
 
-            var (progress, ready) = (Progress, _ready);
+            var progress = Progress;
+            var ready = _ready;
             await _mutex.WaitAsync(stopping);
             try
             {

@@ -87,7 +87,8 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         var left = stores.Keys.Where(partition => !_running[partition].IsComplete)
             .ToDictionary(partition => partition, partition => _running[partition].Start);
         consumer.Assign(left);
-        var (begun, reportedAt) = (setup.Options.Time.GetTimestamp(), setup.Options.Time.GetTimestamp());
+        var begun = setup.Options.Time.GetTimestamp();
+        var reportedAt = setup.Options.Time.GetTimestamp();
         while (left.Count > 0)
         {
             foreach (var record in await consumer.NextBatchAsync(Timeout, cancellation))

@@ -264,7 +264,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         StreamsMetrics.Remove(this);
         lock (_lock)
         {
-            (Failure, _hasEnded) = (_failure, true);
+            Failure = _failure;
+            _hasEnded = true;
         }
 
         Changed();
@@ -314,7 +315,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         {
             while (!_stopping.IsCancellationRequested)
             {
-                var (changed, wanted) = (_stateChanged.Next(), _wantedThreads);
+                var changed = _stateChanged.Next();
+                var wanted = _wantedThreads;
                 if (runs.Count < wanted)
                 {
                     // Publish the threads together and before they run, so that no query takes a part of the state for all of it.

@@ -59,7 +59,11 @@ internal sealed class ThreadOutput : IOutput
     private ProducerOutput Output => _output ?? throw NoThread();
 
     /// <summary>Called before the task processes anything.</summary>
-    public void Begin(ProducerOutput output, Producer producer) => (_output, _producer) = (output, producer);
+    public void Begin(ProducerOutput output, Producer producer)
+    {
+        _output = output;
+        _producer = producer;
+    }
 
     /// <summary>Keeps the results from now on as bytes, and does not send them.</summary>
     public void Hold()

@@ -34,7 +34,8 @@ internal sealed class Throughput(TimeProvider time)
             var now = (At: time.GetTimestamp(), Total);
             if (time.GetElapsedTime(_atWindow.At, now.At) >= Window)
             {
-                (_atWindowBefore, _atWindow) = (_atWindow, now);
+                _atWindowBefore = _atWindow;
+                _atWindow = now;
             }
 
             var seconds = time.GetElapsedTime(_atWindowBefore.At, now.At).TotalSeconds;

@@ -24,7 +24,8 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
         // Records of one partition are adjacent.
         for (int first = 0, next = 0; first < records.Count; first = next)
         {
-            var (topic, bytes) = (records[first].Topic, 0L);
+            var topic = records[first].Topic;
+            var bytes = 0L;
             for (; next < records.Count && records[next] is var record && record.Topic == topic; next++)
             {
                 bytes += record.Key.Count + record.Value.Count;

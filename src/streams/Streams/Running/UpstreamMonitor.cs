@@ -22,7 +22,8 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
 
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading);
         await using var lookahead = new Lookahead(setup.Client, setup.Reading);
-        var (unread, times) = (new Dictionary<string, UnreadRecords>(), new UpstreamTimes());
+        var unread = new Dictionary<string, UnreadRecords>();
+        var times = new UpstreamTimes();
         while (true)
         {
             var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);

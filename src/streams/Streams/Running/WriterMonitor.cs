@@ -24,7 +24,8 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
 
         var reading = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, reading);
-        var (ofWriters, ofReaders) = (new UnreadRecords(consumer), new UnreadRecords(consumer));
+        var ofWriters = new UnreadRecords(consumer);
+        var ofReaders = new UnreadRecords(consumer);
         while (true)
         {
             var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);

@@ -87,7 +87,8 @@ internal sealed class MemoryBuffer : BufferEntries
             }
 
             _sizeBytes += sizeBytes - entry.SizeBytes;
-            (entry.Value, entry.SizeBytes) = (value, sizeBytes);
+            entry.Value = value;
+            entry.SizeBytes = sizeBytes;
             return entry.TimeMs;
         }
     }

@@ -96,7 +96,10 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         _next.Clear();
         CountMemory();
         _disk?.Dispose();
-        (_disk, _diskCount, _diskBytes, _from) = (null, 0, 0, [ByTime]);
+        _disk = null;
+        _diskCount = 0;
+        _diskBytes = 0;
+        _from = [ByTime];
     }
 
     /// <summary>The sign bit is flipped, so that the bytes sort as the times do.</summary>

@@ -115,7 +115,10 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     private Buffered<TKey, TValue> Read(byte[] entry, byte[] value)
     {
         var rest = new Reader(value);
-        var (timestamp, offset, topic, partition) = (rest.Long(), rest.Long(), Encoding.UTF8.GetString(rest.Bytes()!), rest.Int());
+        var timestamp = rest.Long();
+        var offset = rest.Long();
+        var topic = Encoding.UTF8.GetString(rest.Bytes()!);
+        var partition = rest.Int();
         var headers = new KeyValuePair<string, byte[]?>[rest.Int()];
         for (var i = 0; i < headers.Length; i++)
         {

@@ -79,7 +79,8 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
         var keyBytes = key[..^WindowBytes];
-        var (end, start) = (BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]));
+        var end = BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]);
+        var start = BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]);
         // Apply a deletion only if the start matches too: a session that has grown backwards has the same end as the deleted one.
         if (value is not null || (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start))
         {

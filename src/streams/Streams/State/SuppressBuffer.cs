@@ -29,7 +29,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     public void Put(long timeMs, in Record<TKey, Change<TValue>> record)
     {
         using var keyBytes = _keys.Write(record.Key);
-        var (waiting, old) = (entries.Get(keyBytes.Span), Write(record.Value.Old));
+        var waiting = entries.Get(keyBytes.Span);
+        var old = Write(record.Value.Old);
         var leavesAt = timeMs;
         var prior = waiting is null ? old : BufferedChange.Read(waiting, out leavesAt).Prior;
         var change = new BufferedChange(context.Source, record.TimestampMs, record.Headers, prior, old, Write(record.Value.New));

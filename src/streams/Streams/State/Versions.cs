@@ -143,7 +143,9 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         {
             _inMemory.Clear();
             growing?.Close();
-            (_latestMs, _sweptMs, _putsBeforeSweep) = (-1, -1, 0);
+            _latestMs = -1;
+            _sweptMs = -1;
+            _putsBeforeSweep = 0;
         }
     }
 
@@ -176,7 +178,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
             return;
         }
 
-        (_sweptMs, _putsBeforeSweep) = (_latestMs, 0);
+        _sweptMs = _latestMs;
+        _putsBeforeSweep = 0;
         // Neither enumeration is disturbed by these changes.
         foreach (var (key, versions) in growing?.Scan(null, null) ?? _inMemory)
         {

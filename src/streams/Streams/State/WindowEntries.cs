@@ -245,7 +245,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         for (var keys = reader.ReadInt32(); keys > 0; keys--)
         {
-            var (key, count) = (reader.ReadBytes()!, reader.ReadInt32());
+            var key = reader.ReadBytes()!;
+            var count = reader.ReadInt32();
             Size?.Add(SizeOfKey(key));
             var windows = _byKey[key] = new List<(long StartMs, byte[] Value)>(count);
             for (var i = 0; i < count; i++)

@@ -55,7 +55,8 @@ internal static class WindowLists
         private int CountUntil(long startMs)
         {
             // Probe the last window first, because most records belong to it.
-            var (first, end) = (0, windows.Count);
+            var first = 0;
+            var end = windows.Count;
             for (var next = end - 1; first < end; next = first + ((end - first) / 2))
             {
                 (first, end) = windows[next].StartMs <= startMs ? (next + 1, end) : (first, next);

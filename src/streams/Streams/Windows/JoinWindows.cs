@@ -9,7 +9,9 @@ public sealed record JoinWindows
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(before + after, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
-        (Before, After, Grace) = (before, after, grace);
+        Before = before;
+        After = after;
+        Grace = grace;
     }
 
     /// <summary>How much earlier than a record of this stream its partner may be. A negative value requires a later partner.</summary>

@@ -11,7 +11,8 @@ public sealed record SessionWindows
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(inactivityGap, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
-        (InactivityGap, Grace) = (inactivityGap, grace);
+        InactivityGap = inactivityGap;
+        Grace = grace;
     }
 
     /// <summary>Records that lie further apart belong to two sessions.</summary>

@@ -3,7 +3,11 @@ namespace Milena.Streams;
 /// <summary>How long a table's updates are held back. Only the last update of each key is emitted.</summary>
 public sealed record Suppressed
 {
-    private Suppressed(TimeSpan? limit, BufferConfig? buffer) => (Limit, Buffer) = (limit, buffer ?? new BufferConfig());
+    private Suppressed(TimeSpan? limit, BufferConfig? buffer)
+    {
+        Limit = limit;
+        Buffer = buffer ?? new BufferConfig();
+    }
 
     /// <summary>The limits for the updates that wait, and what happens when they are reached.</summary>
     public BufferConfig Buffer { get; }
@@ -15,12 +19,17 @@ public sealed record Suppressed
 
     /// <summary>Emits each window's result once, when the window closes. For windowed tables.</summary>
     /// <exception cref="ArgumentException">The buffer is set to emit early, so results would not be final.</exception>
-    public static Suppressed UntilWindowCloses(BufferConfig? buffer = null) =>
-        buffer?.WhenFull == BufferFullStrategy.EmitEarly
-            ? throw new ArgumentException(
+    public static Suppressed UntilWindowCloses(BufferConfig? buffer = null)
+    {
+        if (buffer?.WhenFull == BufferFullStrategy.EmitEarly)
+        {
+            throw new ArgumentException(
                 "A buffer that emits early when it is full tells of windows that are still open. Use UntilTimeLimit, or BufferFullStrategy.ShutDown.",
-                nameof(buffer))
-            : new Suppressed(null, buffer);
+                nameof(buffer));
+        }
+
+        return new Suppressed(null, buffer);
+    }
 
     /// <summary>
     /// Emits a key's update when this much stream time has passed since its first buffered update. Stream time advances only when records arrive.

@@ -9,7 +9,8 @@ public sealed record TimeWindows : Windows
         ArgumentOutOfRangeException.ThrowIfLessThan(size, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(advance, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(advance, size);
-        (Size, Advance) = (size, advance);
+        Size = size;
+        Advance = advance;
     }
 
     /// <summary>The length of each window.</summary>
@@ -32,7 +33,8 @@ public sealed record TimeWindows : Windows
 
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation)
     {
-        var (size, advance) = (Milliseconds.Of(Size), Milliseconds.Of(Advance));
+        var size = Milliseconds.Of(Size);
+        var advance = Milliseconds.Of(Advance);
         // No window begins before 1970.
         return new WindowAggregate<TKey, TValue, TResult>(
             aggregation, size, Milliseconds.Of(Grace), advance, time => Math.Max(0, time - size + advance) / advance * advance);

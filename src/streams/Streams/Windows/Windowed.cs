@@ -13,7 +13,11 @@ public readonly record struct Window
     {
     }
 
-    internal Window(long startMs, long endMs) => (StartMs, EndMs) = (startMs, endMs);
+    internal Window(long startMs, long endMs)
+    {
+        StartMs = startMs;
+        EndMs = endMs;
+    }
 
     /// <summary>The first moment of the window, in UTC.</summary>
     public DateTimeOffset Start => TimeOf(StartMs);
