@@ -50,10 +50,14 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
         MaxReadBytes = MaxReadBytes,
     };
 
-    private static Uri UrlOf(string text) =>
-        !text.Contains(',', StringComparison.Ordinal) && Uri.TryCreate(text, UriKind.Absolute, out var url)
-            && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
-            ? url
-            : throw new StartupException(
+    private static Uri UrlOf(string text)
+    {
+        if (text.Contains(',', StringComparison.Ordinal) || !Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        {
+            throw new StartupException(
                 $"{AdvertisedKey} must be one URL with http or https and without a user, such as http://node-1.example:8082.");
+        }
+
+        return url;
+    }
 }

@@ -27,7 +27,8 @@ public sealed partial class SchedulerService : INodeService
 
     internal SchedulerService(NodeContext node, LocalBroker broker)
     {
-        (_node, _broker) = (node, broker);
+        _node = node;
+        _broker = broker;
         _folder = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
     }
 

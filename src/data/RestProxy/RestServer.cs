@@ -16,7 +16,12 @@ public sealed class RestServer : IAsyncDisposable
     private readonly ConsumerInstances _instances;
     private readonly HttpHost _host;
 
-    private RestServer(Upstream upstream, ConsumerInstances instances, HttpHost host) => (_upstream, _instances, _host) = (upstream, instances, host);
+    private RestServer(Upstream upstream, ConsumerInstances instances, HttpHost host)
+    {
+        _upstream = upstream;
+        _instances = instances;
+        _host = host;
+    }
 
     public Uri Address => _host.Address;
 

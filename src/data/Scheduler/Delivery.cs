@@ -72,7 +72,8 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
     /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
     private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
-        var (topic, number) = (partition.Source.Topic, partition.Source.Partition);
+        var topic = partition.Source.Topic;
+        var number = partition.Source.Partition;
         var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(
             () => producer.SendAsync(topic, schedule.Key, value: null, partition: number, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
@@ -82,7 +83,8 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
             return rejected;
         }
 
-        var (first, last) = (written[0].Offset, written[^1].Offset);
+        var first = written[0].Offset;
+        var last = written[^1].Offset;
         if (first < 0 || last - first != written.Length - 1)
         {
             // Other records lie between the tombstones, where this open transaction hides them from the reader.

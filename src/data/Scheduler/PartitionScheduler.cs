@@ -91,7 +91,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     public PartitionScheduler(
         SchedulePartition partition, Func<ClientOptions, MilenaClient> connect, ClientOptions options, string folder, Func<string?> findObstacle)
     {
-        (_partition, _connect, _findObstacle) = (partition, connect, findObstacle);
+        _partition = partition;
+        _connect = connect;
+        _findObstacle = findObstacle;
         _options = options with
         {
             AllowTopicCreation = false,
@@ -121,7 +123,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>Counts the schedules. It takes time in proportion to the overdue ones.</summary>
     public ScheduleStatus ReadStatus()
     {
-        var (nowMs, delivered) = (NowMs, Interlocked.Read(ref _delivered));
+        var nowMs = NowMs;
+        var delivered = Interlocked.Read(ref _delivered);
         var idle = _options.Time.GetElapsedTime(Interlocked.Read(ref _progressAt));
         var obstacle = _findObstacle();
         try

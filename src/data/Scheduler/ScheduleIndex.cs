@@ -133,7 +133,12 @@ internal sealed class ScheduleIndex : IDisposable
         // A record that its key does not find would have survived its cancel, and would survive its delivery.
         var hasRecord = _file.Number("SELECT 1 FROM records WHERE log_offset = ?1", schedule.Offset) is not null;
         var hasKey = Find(schedule.Key)?.Offset == schedule.Offset;
-        return hasRecord == hasKey ? hasRecord : throw _file.Damaged();
+        if (hasRecord != hasKey)
+        {
+            throw _file.Damaged();
+        }
+
+        return hasRecord;
     }
 
     /// <inheritdoc cref="TimeOrder.Scrub"/>
@@ -212,7 +217,9 @@ internal sealed class ScheduleIndex : IDisposable
         for (var bytes = 0L; bytes < MaxBatchBytes && rows.Read();)
         {
             var (_, dueMs, offset) = Slot.Of(rows);
-            var (key, value, headers) = (rows.Bytes(4), rows.Bytes(5), rows.Bytes(6));
+            var key = rows.Bytes(4);
+            var value = rows.Bytes(5);
+            var headers = rows.Bytes(6);
             if (dueMs > nowMs || rows.Number(3) != ChecksumOf(offset, key, dueMs, value, headers))
             {
                 throw _file.Damaged();

@@ -29,7 +29,11 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     /// <param name="horizon">Null to apply all schedules.</param>
     public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger, Horizon? horizon = null)
     {
-        (_client, _partition, Index, _logger, _horizon) = (client, partition, index, logger, horizon);
+        _client = client;
+        _partition = partition;
+        Index = index;
+        _logger = logger;
+        _horizon = horizon;
         _consumer = client.CreateConsumer<byte[], byte[]>(options: Reading);
         _consumer.Assign(partition.Source);
         _consumer.SeekToBeginning(partition.Source);

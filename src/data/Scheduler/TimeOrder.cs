@@ -43,7 +43,12 @@ internal sealed class TimeOrder(SqliteFile file)
         for (var count = 0; rows.Read();)
         {
             var slot = Slot.Of(rows);
-            _scrubbed = IsAhead(slot) ? slot : throw file.Damaged();
+            if (!IsAhead(slot))
+            {
+                throw file.Damaged();
+            }
+
+            _scrubbed = slot;
             _checksumAhead -= HashOf(slot);
             if (++count == maxRows)
             {
@@ -51,7 +56,12 @@ internal sealed class TimeOrder(SqliteFile file)
             }
         }
 
-        _checksumAhead = _checksumAhead == 0 ? _checksum : throw file.Damaged();
+        if (_checksumAhead != 0)
+        {
+            throw file.Damaged();
+        }
+
+        _checksumAhead = _checksum;
         _scrubbed = BeforeAll;
         return true;
     }

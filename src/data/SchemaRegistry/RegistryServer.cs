@@ -22,8 +22,12 @@ public sealed class RegistryServer : IAsyncDisposable
     private readonly HttpHost _host;
     private readonly bool _ownsRegistry;
 
-    private RegistryServer(LocalRegistry registry, HttpHost host, bool ownsRegistry) =>
-        (_registry, _host, _ownsRegistry) = (registry, host, ownsRegistry);
+    private RegistryServer(LocalRegistry registry, HttpHost host, bool ownsRegistry)
+    {
+        _registry = registry;
+        _host = host;
+        _ownsRegistry = ownsRegistry;
+    }
 
     public Uri Address => _host.Address;
 
@@ -85,7 +89,8 @@ public sealed class RegistryServer : IAsyncDisposable
 
     private static void Map(IEndpointRouteBuilder endpoints, LocalRegistry registry)
     {
-        var (routes, log) = (new RegistryRoutes(endpoints), registry.Log);
+        var routes = new RegistryRoutes(endpoints);
+        var log = registry.Log;
         var cache = new ResponseCache(log);
         new SubjectEndpoints(log, registry.Reader, registry.Registration, cache).Map(routes);
         new SchemaEndpoints(log, registry.Reader, cache).Map(routes);

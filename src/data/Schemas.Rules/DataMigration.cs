@@ -16,7 +16,9 @@ public sealed class DataMigration
 
     private DataMigration(RegisteredSchema writer, RegisteredSchema reader, IReadOnlyList<RuleSequence> steps)
     {
-        (_writer, _reader, _steps) = (writer, reader, steps);
+        _writer = writer;
+        _reader = reader;
+        _steps = steps;
         _asNewer = new Lazy<IJsonReader>(() => reader.Schema.CreateJsonReader(writer.Schema));
     }
 

@@ -25,7 +25,8 @@ public sealed class DataRules
 
     private DataRules(RegisteredSchema schema, RuleMode mode, IReadOnlyList<SchemaRule> rules)
     {
-        (_schema, _mode) = (schema, mode);
+        _schema = schema;
+        _mode = mode;
         _rules = new RuleSequence(schema.Rules!, mode, [.. rules.Where(rule => rule.Type != EncryptionRule.Payload)]);
         _payload = new RuleSequence(schema.Rules!, mode, [.. rules.Where(rule => rule.Type == EncryptionRule.Payload)]);
         _encryptsFields = mode == RuleMode.Write && _rules.Keys.Any();
@@ -95,9 +96,12 @@ public sealed class DataRules
 
         // Bytes that stay encrypted must not be parsed: Protobuf and Avro might take them for a value.
         var result = _payload.Run(data.ToArray(), values: null, passed: null, keys, out var last);
-        return last is not null
-            ? (byte[])result!
-            : throw new FormatException("The record is encrypted as a whole, and cannot be read without its key.");
+        if (last is null)
+        {
+            throw new FormatException("The record is encrypted as a whole, and cannot be read without its key.");
+        }
+
+        return (byte[])result!;
     }
 
     private ReadOnlyMemory<byte> RunOnValue(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
@@ -146,7 +150,8 @@ public sealed class DataRules
         RuleBudget.Begin();
         if (_schema.Rules!.Encrypts)
         {
-            var (values, hidesAll) = (ValuesOf(messageIndexes), !_payload.IsEmpty);
+            var values = ValuesOf(messageIndexes);
+            var hidesAll = !_payload.IsEmpty;
             var hidden = values.ChangeFields(values.Read(data.Span), (place, value) =>
             {
                 var isSecret = value is not null && _schema.Rules.Encrypting.Any(rule => EncryptionRule.Means(rule, _schema.Rules, place));

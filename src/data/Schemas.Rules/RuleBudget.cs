@@ -21,7 +21,11 @@ internal static class RuleBudget
     private static long _since;
 
     /// <summary>Resets the budget. Call it before each rule, and before data is read or written.</summary>
-    public static void Begin() => (_spent, _since) = (0, Environment.TickCount64);
+    public static void Begin()
+    {
+        _spent = 0;
+        _since = Environment.TickCount64;
+    }
 
     /// <exception cref="FormatException">The budget is used up. Expressions cannot catch this exception.</exception>
     public static void Spend(long amount = 1)

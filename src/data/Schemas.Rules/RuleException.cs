@@ -4,7 +4,12 @@ namespace Milena.Schemas.Rules;
 public sealed class RuleException : FormatException
 {
     internal RuleException(SchemaRule rule, RuleMode mode, string problem, Exception? inner = null)
-        : base($"Rule failed: {rule.Name}. {problem}", inner) => (Rule, Mode, Problem) = (rule, mode, problem);
+        : base($"Rule failed: {rule.Name}. {problem}", inner)
+    {
+        Rule = rule;
+        Mode = mode;
+        Problem = problem;
+    }
 
     /// <summary>The rule as it is registered.</summary>
     public SchemaRule Rule { get; }

@@ -62,10 +62,16 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             RuleBudget.Begin();
             try
             {
-                var result = rule.Problem is null ? Run(i, value, values, keys) : throw new RuleException(rule, mode, rule.Problem);
+                if (rule.Problem is not null)
+                {
+                    throw new RuleException(rule, mode, rule.Problem);
+                }
+
+                var result = Run(i, value, values, keys);
                 if (rule.Kind == RuleKind.Transform)
                 {
-                    (value, last) = (result, rule);
+                    value = result;
+                    last = rule;
                 }
                 else if (result is false)
                 {
@@ -143,13 +149,21 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
         if (rule.Kind != RuleKind.Transform)
         {
-            return result is false ? throw Rejected(rule, place.FullName) : field;
+            if (result is false)
+            {
+                throw Rejected(rule, place.FullName);
+            }
+
+            return field;
         }
 
         // Only a scalar may replace a field. Otherwise the message could become the value of its own field, which would create a cycle.
-        return result is not (ValueMap or IReadOnlyList<object?>)
-            ? result
-            : throw new CelException($"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
+        if (result is ValueMap or IReadOnlyList<object?>)
+        {
+            throw new CelException($"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
+        }
+
+        return result;
     });
 
     /// <summary>

@@ -86,7 +86,8 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     {
         try
         {
-            var (data, passed) = ((ReadOnlyMemory<byte>)bytes.AsMemory(start), PassedOf(part));
+            var data = (ReadOnlyMemory<byte>)bytes.AsMemory(start);
+            var passed = PassedOf(part);
             var found = rules.Keys.Count > 0 ? keys?.For(SubjectOfKeys(rules, messageIndexes, part)) : null;
             data = rules.Decryption?.Run(data, messageIndexes, passed, found) ?? data;
             if (rules.Migration is { } migration)

@@ -105,7 +105,8 @@ internal abstract class Comparison<T>(string root) where T : class
     /// <summary>Compares all items even after one failed, so that every problem is named at once.</summary>
     protected static bool All<TItem>(IEnumerable<TItem> items, Func<TItem, int, bool> compare)
     {
-        var (all, i) = (true, 0);
+        var all = true;
+        var i = 0;
         foreach (var item in items)
         {
             all &= compare(item, i++);

@@ -36,14 +36,17 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     /// <returns>False if the bytes do not start with a frame: they were not written with a registry.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, SchemaFormat format, out SchemaFrame? frame, out int length)
     {
-        (frame, length) = (null, 0);
+        frame = null;
+        length = 0;
         if (bytes is [0, _, _, _, _, ..])
         {
-            (frame, length) = (OfId(BinaryPrimitives.ReadInt32BigEndian(bytes[1..])), 5);
+            frame = OfId(BinaryPrimitives.ReadInt32BigEndian(bytes[1..]));
+            length = 5;
         }
         else if (bytes.Length >= 17 && bytes[0] == 1)
         {
-            (frame, length) = (OfGuid(new Guid(bytes.Slice(1, 16), bigEndian: true)), 17);
+            frame = OfGuid(new Guid(bytes.Slice(1, 16), bigEndian: true));
+            length = 17;
         }
 
         if (frame == null || format != SchemaFormat.Protobuf)
@@ -53,7 +56,8 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
 
         if (!TryReadIndexes(bytes, ref length, out var indexes))
         {
-            (frame, length) = (null, 0);
+            frame = null;
+            length = 0;
             return false;
         }
 

@@ -18,10 +18,21 @@ public static class SchemaText
     public static string Decode(ReadOnlySpan<byte> file)
     {
         var text = TextFile.DecodeUnicode(file, null, out var line);
-        return line is null ? text : throw new InvalidSchemaException($"Line {line} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
+        if (line is not null)
+        {
+            throw new InvalidSchemaException($"Line {line} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
+        }
+
+        return text;
     }
 
-    internal static string Clean(string text) => text.Length <= MaxLength
-        ? text.TrimStart('\uFEFF')
-        : throw new InvalidSchemaException($"The schema has {text.Length} characters, and may have {MaxLength}.");
+    internal static string Clean(string text)
+    {
+        if (text.Length > MaxLength)
+        {
+            throw new InvalidSchemaException($"The schema has {text.Length} characters, and may have {MaxLength}.");
+        }
+
+        return text.TrimStart('\uFEFF');
+    }
 }

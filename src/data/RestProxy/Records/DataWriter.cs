@@ -15,11 +15,17 @@ internal sealed class DataWriter
     private readonly DataRules? _rules;
 
     /// <summary>For a format without schemas.</summary>
-    public DataWriter(EmbeddedFormat format, KeyOrValue part) => (Format, _part) = (format, part);
+    public DataWriter(EmbeddedFormat format, KeyOrValue part)
+    {
+        Format = format;
+        _part = part;
+    }
 
     public DataWriter(RegisteredSchema schema, IJsonCodec codec, KeyOrValue part)
     {
-        (Schema, _codec, _part) = (schema, codec, part);
+        Schema = schema;
+        _codec = codec;
+        _part = part;
         _rules = DataRules.Of(schema, RuleMode.Write);
         Format = schema.Schema.Format.Embedded;
         var frame = new ArrayBufferWriter<byte>();

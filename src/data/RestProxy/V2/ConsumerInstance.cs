@@ -30,7 +30,10 @@ internal sealed class ConsumerInstance
         Action<ConsumerInstance> expired,
         IDisposable? share)
     {
-        (_group, _settings, _options, _share) = (group, settings, options, share);
+        _group = group;
+        _settings = settings;
+        _options = options;
+        _share = share;
         _reader = new InstanceReader(client, group, settings, options.Time, logger);
         _usedAt = options.Time.GetTimestamp();
         _expiry = options.Time.CreateTimer(_ => expired(this), null, options.InstanceTimeout, Timeout.InfiniteTimeSpan);

@@ -47,9 +47,12 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     {
         lock (_lock)
         {
-            return _instances.Remove((user, group, name), out var instance)
-                ? instance.CloseAsync(isDone: true)
-                : throw V2Errors.InstanceNotFound(group, name);
+            if (!_instances.Remove((user, group, name), out var instance))
+            {
+                throw V2Errors.InstanceNotFound(group, name);
+            }
+
+            return instance.CloseAsync(isDone: true);
         }
     }
 

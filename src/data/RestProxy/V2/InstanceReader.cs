@@ -40,7 +40,10 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     public InstanceReader(MilenaClient client, string group, InstanceSettings settings, TimeProvider time, ILogger logger)
     {
-        (_group, _isCommitting, _time, _logger) = (group, settings.IsCommitting, time, logger);
+        _group = group;
+        _isCommitting = settings.IsCommitting;
+        _time = time;
+        _logger = logger;
         _consumer = client.CreateConsumer<byte[], byte[]>(group, new ConsumerOptions
         {
             OffsetReset = settings.OffsetReset,
@@ -129,7 +132,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         ThrowIfOther(_pattern is not null);
         _consumer.Subscribe(topics, Callbacks);
-        (_isSubscribed, _topics, _joined) = (true, topics, new CancellationTokenSource());
+        _isSubscribed = true;
+        _topics = topics;
+        _joined = new CancellationTokenSource();
     }
 
     /// <summary>Reads all topics whose names match.</summary>
@@ -137,7 +142,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         ThrowIfOther(_isSubscribed && _pattern is null);
         _consumer.Subscribe(pattern, Callbacks);
-        (_isSubscribed, _pattern, _joined) = (true, pattern, new CancellationTokenSource());
+        _isSubscribed = true;
+        _pattern = pattern;
+        _joined = new CancellationTokenSource();
     }
 
     /// <summary>The topics that the instance is subscribed to.</summary>
@@ -147,7 +154,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     public async Task UnsubscribeAsync()
     {
-        (_isSubscribed, _topics, _pattern) = (false, [], null);
+        _isSubscribed = false;
+        _topics = [];
+        _pattern = null;
         await _consumer.UnsubscribeAsync();
         Progress.Clear();
     }

@@ -80,7 +80,12 @@ internal sealed record InstanceSettings
 
         // "id" is the old name of "name", and takes precedence.
         settings = settings with { Name = id ?? settings.Name };
-        return settings.Name is "" ? throw V2Errors.InvalidConsumer("The name of an instance cannot be empty.") : settings;
+        if (settings.Name is "")
+        {
+            throw V2Errors.InvalidConsumer("The name of an instance cannot be empty.");
+        }
+
+        return settings;
     }
 
     private static OffsetReset ReadReset(string text)
@@ -113,8 +118,13 @@ internal sealed record InstanceSettings
                 40001, $"{name} may be up to {MaxMinBytes}, and is {text}."),
     };
 
-    private static int ReadNumber(string name, string text, int lowest = 0) =>
-        int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= lowest
-            ? number
-            : throw V2Errors.InvalidConsumer($"{name} must be a whole number from {lowest} on, not {text}.");
+    private static int ReadNumber(string name, string text, int lowest = 0)
+    {
+        if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < lowest)
+        {
+            throw V2Errors.InvalidConsumer($"{name} must be a whole number from {lowest} on, not {text}.");
+        }
+
+        return number;
+    }
 }

@@ -61,7 +61,8 @@ internal sealed class ProduceRequest
         var request = new ProduceRequest();
         var keys = await FindWriterAsync(codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, cancellation);
         var values = await FindWriterAsync(codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, cancellation);
-        (request.KeySchemaId, request.ValueSchemaId) = (keys?.Schema?.Id, values?.Schema?.Id);
+        request.KeySchemaId = keys?.Schema?.Id;
+        request.ValueSchemaId = values?.Schema?.Id;
         foreach (var record in fields.Records.EnumerateArray())
         {
             try
@@ -110,9 +111,12 @@ internal sealed class ProduceRequest
             };
         }
 
-        return fields.Records.ValueKind == JsonValueKind.Array && fields.Records.GetArrayLength() > 0
-            ? fields
-            : throw V2Errors.Malformed("records must be an array with one record or more.");
+        if (fields.Records.ValueKind != JsonValueKind.Array || fields.Records.GetArrayLength() <= 0)
+        {
+            throw V2Errors.Malformed("records must be an array with one record or more.");
+        }
+
+        return fields;
     }
 
     /// <returns>Null if the format needs a schema and the request has none. The records then must not have this part.</returns>

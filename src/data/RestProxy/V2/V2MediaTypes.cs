@@ -44,9 +44,14 @@ internal static class V2MediaTypes
             return EmbeddedFormat.Binary;
         }
 
-        return Formats.TryGetValue(sent.MediaType.ToString(), out format) ? format : throw new RejectedException(
-            StatusCodes.Status415UnsupportedMediaType,
-            $"The type {sent.MediaType} does not say what the records are. "
-                + $"Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
+        if (!Formats.TryGetValue(sent.MediaType.ToString(), out format))
+        {
+            throw new RejectedException(
+                StatusCodes.Status415UnsupportedMediaType,
+                $"The type {sent.MediaType} does not say what the records are. "
+                    + $"Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
+        }
+
+        return format;
     }
 }

@@ -37,10 +37,15 @@ internal static class V2Requests
     public static string Topic(this HttpContext context) => context.PathValue("topic")!;
 
     /// <exception cref="RejectedException">The partition in the path is not a number, so it cannot exist.</exception>
-    public static int Partition(this HttpContext context) =>
-        int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-            ? partition
-            : throw V2Errors.PartitionNotFound(context);
+    public static int Partition(this HttpContext context)
+    {
+        if (!int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+        {
+            throw V2Errors.PartitionNotFound(context);
+        }
+
+        return partition;
+    }
 
     /// <returns>Null if the query string does not have the parameter.</returns>
     /// <exception cref="RejectedException">The parameter is not a number.</exception>

@@ -25,9 +25,15 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
 
     /// <summary>A number in the path.</summary>
     /// <exception cref="RejectedException">The value is not a number, so the resource cannot exist.</exception>
-    public int Number(string name) => int.TryParse(Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        ? number
-        : throw V3Errors.NotFound($"'{Text(name)}' is no number: there is no such {name}.");
+    public int Number(string name)
+    {
+        if (!int.TryParse(Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            throw V3Errors.NotFound($"'{Text(name)}' is no number: there is no such {name}.");
+        }
+
+        return number;
+    }
 
     /// <summary>A parameter of the query; null where it is left out.</summary>
     public string? Query(string name) => Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
@@ -40,10 +46,15 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     };
 
     /// <exception cref="RejectedException">There is no body, or it has another shape.</exception>
-    public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type) =>
-        Http.Request is { ContentLength: null or 0 } and { Headers.TransferEncoding.Count: 0, Protocol: "HTTP/1.1" }
-        ? throw V3Errors.Payload("The request's body is empty.")
-        : Http.ReadJsonAsync(type);
+    public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type)
+    {
+        if (Http.Request is { ContentLength: null or 0 } and { Headers.TransferEncoding.Count: 0, Protocol: "HTTP/1.1" })
+        {
+            throw V3Errors.Payload("The request's body is empty.");
+        }
+
+        return Http.ReadJsonAsync(type);
+    }
 
     public Task RespondAsync<T>(T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) => Http.WriteJsonAsync(value, type, status);
 

@@ -139,7 +139,8 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
-        var (path, isRepeated) = (PathOf(context, Operation.Delete), false);
+        var path = PathOf(context, Operation.Delete);
+        var isRepeated = false;
         await log.WriteAsync(
             state =>
             {

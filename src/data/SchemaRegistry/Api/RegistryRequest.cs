@@ -82,10 +82,15 @@ internal static class RegistryRequest
         && SubjectName.ContextOf(subject) == SubjectName.DefaultContext
         && !state.VersionsOf(subject).Values.Any(version => version.Id == context.Id());
 
-    public static int Id(this HttpContext context) =>
-        int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? id
-            : throw new RejectedException(StatusCodes.Status404NotFound, $"'{context.PathValue("id")}' is no schema id. Give a whole number.");
+    public static int Id(this HttpContext context)
+    {
+        if (!int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
+        {
+            throw new RejectedException(StatusCodes.Status404NotFound, $"'{context.PathValue("id")}' is no schema id. Give a whole number.");
+        }
+
+        return id;
+    }
 
     public static string? Query(this HttpContext context, string name) =>
         // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.

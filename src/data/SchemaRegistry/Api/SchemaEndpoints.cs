@@ -47,7 +47,12 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     {
         var guid = GuidOf(context);
         var state = log.State.IdOf(guid) is null ? await log.ReadWithAsync(guid, context.RequestAborted) : log.State;
-        var version = state.IdOf(guid) is { } id ? context.Seen(state.ById[id])[0] : throw RegistryErrors.SchemaNotFound(guid);
+        if (state.IdOf(guid) is not { } id)
+        {
+            throw RegistryErrors.SchemaNotFound(guid);
+        }
+
+        var version = context.Seen(state.ById[id])[0];
         await context.WriteJsonAsync(
             SchemaResponse.OfId(reader.ReadAs(state, version, context.Query("format")), context.TakesFullResponses()) with { Guid = guid },
             RegistryJson.Relaxed.SchemaResponse);
@@ -74,7 +79,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     {
         var state = await log.ReadAsync(context.RequestAborted);
         var matches = SubjectFilter.Of(context);
-        var (withDeleted, latestOnly, isFull) = (context.Flag("deleted"), context.Flag("latestOnly"), context.TakesFullResponses());
+        var withDeleted = context.Flag("deleted");
+        var latestOnly = context.Flag("latestOnly");
+        var isFull = context.TakesFullResponses();
         var aliases = (context.Flag("aliases") ? state.Configs.Keys : [])
             .Where(name => state.Resolve(name) != name && matches(name) && context.MaySee(name))
             .Order(StringComparer.Ordinal).ToLookup(state.Resolve);
@@ -142,6 +149,13 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
 
     private ContextId IdOf(HttpContext context, RegistryState state) => new(context.IdContext(state, log.Options), context.Id());
 
-    private static Guid GuidOf(HttpContext context) =>
-        Guid.TryParse(context.PathValue("guid"), out var guid) ? guid : throw RegistryErrors.SchemaNotFound(context.PathValue("guid")!);
+    private static Guid GuidOf(HttpContext context)
+    {
+        if (!Guid.TryParse(context.PathValue("guid"), out var guid))
+        {
+            throw RegistryErrors.SchemaNotFound(context.PathValue("guid")!);
+        }
+
+        return guid;
+    }
 }

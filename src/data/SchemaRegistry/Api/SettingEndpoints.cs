@@ -61,7 +61,8 @@ internal sealed class SettingEndpoints(RegistryLog log)
     private async Task SetModeAsync(HttpContext context)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.ModeBody);
-        var (level, force) = (ValidLevel(context), context.Flag("force"));
+        var level = ValidLevel(context);
+        var force = context.Flag("force");
         await log.WriteAsync(state => SettingChanges.SetMode(state, level, request.Mode, force), context.RequestAborted);
         ChangeLog.ModeSet(log.Logger, NameOf(level), request.Mode!);
         await context.WriteJsonAsync(request, RegistryJson.Relaxed.ModeBody);
@@ -69,7 +70,8 @@ internal sealed class SettingEndpoints(RegistryLog log)
 
     private async Task DeleteModeAsync(HttpContext context)
     {
-        var (level, recursive) = (context.Level(Operation.Alter), context.Flag("recursive"));
+        var level = context.Level(Operation.Alter);
+        var recursive = context.Flag("recursive");
         var mode = await log.WriteAsync(state => SettingChanges.DeleteMode(state, level, recursive), context.RequestAborted);
         ChangeLog.ModeSet(log.Logger, NameOf(level), "that of the next wider level");
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);

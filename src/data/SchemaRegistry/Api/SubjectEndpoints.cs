@@ -28,7 +28,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task ListAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var (withDeleted, onlyDeleted) = (context.Flag("deleted"), context.Flag("deletedOnly"));
+        var withDeleted = context.Flag("deleted");
+        var onlyDeleted = context.Flag("deletedOnly");
         var matches = SubjectFilter.Of(context);
         var subjects = state.Subjects.Where(subject =>
             matches(subject.Key)
@@ -50,7 +51,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task FindByMetadataAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var (subject, withDeleted) = (context.Subject(state, Operation.Describe), context.Flag("deleted"));
+        var subject = context.Subject(state, Operation.Describe);
+        var withDeleted = context.Flag("deleted");
         List<(string Key, string Value)> wanted = [.. context.Queries("key").Zip(context.Queries("value"))];
         var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
         var found = versions.Find(
@@ -63,7 +65,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task RegisterAsync(HttpContext context)
     {
         var request = context.WithSeenReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
-        var (normalize, force) = (context.Flag("normalize"), context.Flag("force"));
+        var normalize = context.Flag("normalize");
+        var force = context.Flag("force");
         RegistryState? unchanged = null;
         var version = await log.RegisterAsync(
             current =>
@@ -109,7 +112,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
 
     private async Task ListVersionsAsync(HttpContext context)
     {
-        var (onlyDeleted, asNegative) = (context.Flag("deletedOnly"), context.Flag("deletedAsNegative"));
+        var onlyDeleted = context.Flag("deletedOnly");
+        var asNegative = context.Flag("deletedAsNegative");
         var withDeleted = onlyDeleted || context.Flag("deleted");
         var state = await log.ReadAsync(context.RequestAborted);
         var subject = context.Subject(state, Operation.Describe);
@@ -135,7 +139,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
 
     private async Task DeleteVersionAsync(HttpContext context)
     {
-        var (version, permanent) = (VersionNumber.Parse(context.PathValue("version")!), context.Flag("permanent"));
+        var version = VersionNumber.Parse(context.PathValue("version")!);
+        var permanent = context.Flag("permanent");
         var deleted = await log.WriteAsync(
             state => Deletion.DeleteVersion(state, context.Subject(state, Operation.Delete), version, permanent), context.RequestAborted);
         ChangeLog.Deleted(log.Logger, context.Subject(log.State, Operation.Delete), deleted.ToString(CultureInfo.InvariantCulture), permanent);

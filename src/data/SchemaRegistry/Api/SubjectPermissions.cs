@@ -46,11 +46,14 @@ internal static class SubjectPermissions
         }
 
         var seen = versions.RemoveAll(version => !caller.MaySee(version.Subject));
-        return seen.Count > 0
-            ? seen
-            : throw new RejectedException(
+        if (seen.Count <= 0)
+        {
+            throw new RejectedException(
                 HttpAccess.Forbidden,
                 $"{caller.Principal} is denied the operation {Operation.Describe} on every subject that has the schema {versions[0].Id}.");
+        }
+
+        return seen;
     }
 
     /// <summary>Checks that the client may see every referenced subject, because a schema reveals the schemas that it references.</summary>

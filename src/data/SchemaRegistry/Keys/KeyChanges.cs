@@ -62,10 +62,13 @@ internal static class KeyChanges
         RequireUnshared(request);
         var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true };
         // A copy from another registry repeats a key to say that it was deleted or restored.
-        return state.Keks.GetValueOrDefault(name) is { } old
-            && (old.Deleted == kek.Deleted || old.KmsType != kek.KmsType || old.KmsKeyId != kek.KmsKeyId)
-            ? throw Exists(name)
-            : new(kek, [KeyState.RecordOf(kek)]);
+        if (state.Keks.GetValueOrDefault(name) is { } old
+            && (old.Deleted == kek.Deleted || old.KmsType != kek.KmsType || old.KmsKeyId != kek.KmsKeyId))
+        {
+            throw Exists(name);
+        }
+
+        return new(kek, [KeyState.RecordOf(kek)]);
     }
 
     public static WriteDecision<Kek> Update(KeyState state, string name, Kek request)
@@ -96,10 +99,13 @@ internal static class KeyChanges
         }
 
         // The material of a version is never replaced: records that were encrypted with it would be lost.
-        return FindDeks(state, new DekPath(dek.KekName!, dek.Subject!, dek.Algorithm, dek.Version), withDeleted: true) is [var old]
-            && (old.Deleted == dek.Deleted || old.EncryptedKeyMaterial != dek.EncryptedKeyMaterial)
-            ? throw Exists(dek.Subject!)
-            : new(dek, [KeyState.RecordOf(dek)]);
+        if (FindDeks(state, new DekPath(dek.KekName!, dek.Subject!, dek.Algorithm, dek.Version), withDeleted: true) is [var old]
+            && (old.Deleted == dek.Deleted || old.EncryptedKeyMaterial != dek.EncryptedKeyMaterial))
+        {
+            throw Exists(dek.Subject!);
+        }
+
+        return new(dek, [KeyState.RecordOf(dek)]);
     }
 
     public static WriteDecision<int> Change(KeyState state, string name, KeyAction action)
@@ -135,9 +141,12 @@ internal static class KeyChanges
             return new(deks.Count, [.. deks.Select(dek => KeyState.RecordOf(dek with { Deleted = action == KeyAction.Delete }))]);
         }
 
-        return deks.All(dek => dek.Deleted == true)
-            ? new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))])
-            : throw NotSoftDeleted(path.Subject);
+        if (!deks.All(dek => dek.Deleted == true))
+        {
+            throw NotSoftDeleted(path.Subject);
+        }
+
+        return new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))]);
     }
 
     private static void RequireUnshared(Kek request)

@@ -59,7 +59,12 @@ internal static partial class MirroredReads
 
         var failure = await FetchAsync(mirrors, path, cancellation);
         state = log.State;
-        return has(state) || failure is null ? state : throw RegistryErrors.SourceNotAsked(failure);
+        if (!has(state) && failure is not null)
+        {
+            throw RegistryErrors.SourceNotAsked(failure);
+        }
+
+        return state;
     }
 
     /// <returns>Why a source could not be asked; null if all have responded.</returns>

@@ -34,7 +34,10 @@ public sealed class RegistryMirror
     /// <param name="source">Its base address is the other registry's, and ends with a slash. The caller disposes it.</param>
     public RegistryMirror(LocalRegistry registry, HttpClient source)
     {
-        (_log, _keys, _reader, _source) = (registry.Log, registry.Keys, registry.Reader, new RemoteRegistry(source));
+        _log = registry.Log;
+        _keys = registry.Keys;
+        _reader = registry.Reader;
+        _source = new RemoteRegistry(source);
         _fetching = new(async () =>
         {
             await TakeAsync((await _source.ReadAsync(CancellationToken.None)).Versions, _ => false, CancellationToken.None);
@@ -114,11 +117,14 @@ public sealed class RegistryMirror
         if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id)) is [var holder, ..])
         {
             // All versions with the same id must have the same schema text.
-            version = IsSame(state, version, holder)
-                ? holder with { Subject = version.Subject, Version = version.Version, Deleted = version.Deleted }
-                : throw RegistryErrors.NotPermitted(
+            if (!IsSame(state, version, holder))
+            {
+                throw RegistryErrors.NotPermitted(
                     $"Here that id means another schema, version {holder.Version} of {holder.Subject}, with which records of the source would be "
                     + "read. Delete that version permanently if no record needs it.");
+            }
+
+            version = holder with { Subject = version.Subject, Version = version.Version, Deleted = version.Deleted };
         }
 
         var own = state.VersionsOf(version.Subject);
@@ -186,7 +192,8 @@ public sealed class RegistryMirror
     private async Task<List<SchemaNote>> TakeSettingsAsync(
         IReadOnlyList<SchemaVersion> versions, IReadOnlyList<string> aliases, Func<string, bool> follows, CancellationToken cancellation)
     {
-        var (notes, subjects) = (new List<SchemaNote>(), versions.Select(version => version.Subject).Concat(aliases).ToHashSet());
+        var notes = new List<SchemaNote>();
+        var subjects = versions.Select(version => version.Subject).Concat(aliases).ToHashSet();
         var contexts = subjects.SelectMany(subject => SubjectName.LevelsOf(subject).Skip(1)).Append("").ToHashSet();
         if (contexts.Count <= 2)
         {
@@ -225,7 +232,8 @@ public sealed class RegistryMirror
 
     private static WriteDecision<bool> DecideSettings(RegistryState state, string level, JsonNode? settings)
     {
-        var (subject, own) = (level is "" ? null : level, state.Configs.GetValueOrDefault(level));
+        var subject = level is "" ? null : level;
+        var own = state.Configs.GetValueOrDefault(level);
         var isWidest = level is "" or SubjectName.AllContexts;
         if (settings is null)
         {

@@ -65,7 +65,8 @@ internal sealed class RemoteRegistry(HttpClient http)
     /// <summary>Registers a schema with its id and version. The subject is in the import mode meanwhile.</summary>
     public async Task ImportAsync(SchemaVersion version, CancellationToken cancellation)
     {
-        var (subject, mode) = (Encode(version.Subject), $"mode/{Encode(version.Subject)}");
+        var subject = Encode(version.Subject);
+        var mode = $"mode/{Encode(version.Subject)}";
         if ((string?)(await FindAsync($"{mode}?defaultToGlobal=true", cancellation))?["mode"] is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
             throw new HttpRequestException("The subject is read-only there.", null, HttpStatusCode.UnprocessableEntity);
@@ -129,7 +130,8 @@ internal sealed class RemoteRegistry(HttpClient http)
             subjects.Select(subject => (string)subject!),
             async (subject, stop) =>
             {
-                var (all, live) = (await VersionsAsync(subject, withDeleted: true, stop), await VersionsAsync(subject, withDeleted: false, stop));
+                var all = await VersionsAsync(subject, withDeleted: true, stop);
+                var live = await VersionsAsync(subject, withDeleted: false, stop);
                 foreach (var number in all)
                 {
                     if (await FindAsync($"subjects/{Encode(subject)}/versions/{number}?deleted=true", stop) is { } version)
@@ -184,12 +186,15 @@ internal sealed class RemoteRegistry(HttpClient http)
         {
             using var response = await http.SendAsync(request, cancellation);
             var json = Parse(await response.Content.ReadAsStringAsync(cancellation));
-            return response.IsSuccessStatusCode
-                ? json ?? throw new HttpRequestException($"{http.BaseAddress} responds with something else than JSON. Is it a schema registry?")
-                : throw new HttpRequestException(
+            if (!response.IsSuccessStatusCode)
+            {
+                throw new HttpRequestException(
                     $"The source's schema registry responds with status {(int)response.StatusCode}. {(json as JsonObject)?["message"]}".TrimEnd(),
                     null,
                     response.StatusCode);
+            }
+
+            return json ?? throw new HttpRequestException($"{http.BaseAddress} responds with something else than JSON. Is it a schema registry?");
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -34,7 +34,8 @@ internal static class DataContract
     /// </summary>
     public static bool IsSame(SchemaVersion schema, SchemaVersion version)
     {
-        var (wanted, noted) = (VersionIn(schema.Metadata), VersionIn(version.Metadata));
+        var wanted = VersionIn(schema.Metadata);
+        var noted = VersionIn(version.Metadata);
         if (wanted is null == noted is null)
         {
             return Equal(schema.Metadata, schema.RuleSet, version.Metadata, version.RuleSet);

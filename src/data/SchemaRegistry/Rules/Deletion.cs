@@ -23,9 +23,12 @@ internal static class Deletion
                 version.Version, [.. state.LiveVersionsOf(subject).Count() == 1 ? SettingsOf(state, subject) : [], Softly(version)]);
         }
 
-        return version.Deleted
-            ? new WriteDecision<int>(version.Version, ForGood(state, [version]))
-            : throw RegistryErrors.VersionNotSoftDeleted(subject, version.Version);
+        if (!version.Deleted)
+        {
+            throw RegistryErrors.VersionNotSoftDeleted(subject, version.Version);
+        }
+
+        return new WriteDecision<int>(version.Version, ForGood(state, [version]));
     }
 
     /// <param name="begun">

@@ -24,8 +24,13 @@ internal static class EncryptionGuard
 
         var problem = wanted.FindLostEncryption(
             reader.Read(state, latest), SchemaRules.Of(version.Metadata, version.RuleSet), reader.Read(state, version));
-        return problem is null ? version : throw RegistryErrors.InvalidRules(
-            $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema {problem}, so its records would be written in clear. "
-            + "Write with the newest version (use.latest.version), or register the schema with a ruleSet of its own.");
+        if (problem is not null)
+        {
+            throw RegistryErrors.InvalidRules(
+                $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema {problem}, so its records would be written in clear. "
+                + "Write with the newest version (use.latest.version), or register the schema with a ruleSet of its own.");
+        }
+
+        return version;
     }
 }

@@ -23,7 +23,12 @@ internal static class InlineTags
     {
         if (format == SchemaFormat.Protobuf)
         {
-            return text.Contains("(confluent.", StringComparison.Ordinal) ? throw RegistryErrors.Unsupported("tags of Protobuf schemas") : null;
+            if (text.Contains("(confluent.", StringComparison.Ordinal))
+            {
+                throw RegistryErrors.Unsupported("tags of Protobuf schemas");
+            }
+
+            return null;
         }
 
         List<EntityTags> found =

@@ -44,7 +44,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         ContractShape.RequireMetadata(request.Metadata);
         ContractShape.RequireRules(request.RuleSet);
         request = WithTags(request);
-        var (config, mode) = (Levels.ConfigOf(state, subject), Levels.ModeOf(state, subject));
+        var config = Levels.ConfigOf(state, subject);
+        var mode = Levels.ModeOf(state, subject);
         normalize |= config.Normalize == true;
 
         // An existing registration succeeds in any mode, because producers register their schemas again at each start.
@@ -224,10 +225,15 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         ? request
         : request with { Schema = InlineTags.Change(format, RequireText(request), request.SchemaTagsToAdd, request.SchemaTagsToRemove) };
 
-    private static string RequireText(SchemaRequest request) =>
-        string.IsNullOrWhiteSpace(request.Schema)
-            ? throw RegistryErrors.InvalidSchema("The field 'schema' is missing or empty. Put the schema's text there, as a JSON string.")
-            : request.Schema;
+    private static string RequireText(SchemaRequest request)
+    {
+        if (string.IsNullOrWhiteSpace(request.Schema))
+        {
+            throw RegistryErrors.InvalidSchema("The field 'schema' is missing or empty. Put the schema's text there, as a JSON string.");
+        }
+
+        return request.Schema;
+    }
 
     /// <summary>
     /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the id already has this schema
@@ -296,10 +302,13 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
                 : newId?.Invoke(state.NextId(context)) ?? state.NextId(context);
         }
 
-        return state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]
-            && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema)
-            ? throw RegistryErrors.NotPermitted($"The id {wanted} belongs to another schema. Import this one with a free id.")
-            : wanted.Value;
+        if (state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]
+            && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema))
+        {
+            throw RegistryErrors.NotPermitted($"The id {wanted} belongs to another schema. Import this one with a free id.");
+        }
+
+        return wanted.Value;
     }
 
     private sealed record Repetition((SchemaRequest Request, bool Normalize) Asked, SchemaVersion Version);

@@ -40,7 +40,9 @@ internal sealed class ChangeGroup
     /// <returns>The records to write.</returns>
     public List<KeyValuePair<RecordKey, byte[]?>> Decide(RegistryState state, int? maxBytes)
     {
-        var (all, applied, bytes) = (new List<KeyValuePair<RecordKey, byte[]?>>(), 0, 0L);
+        var all = new List<KeyValuePair<RecordKey, byte[]?>>();
+        var applied = 0;
+        var bytes = 0L;
         foreach (var change in _changes.TakeWhile(change => all.Count == 0 || !change.NeedsWrittenState))
         {
             for (; applied < all.Count; applied++)

@@ -118,7 +118,12 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 _woken.TrySetResult();
             }
 
-            return neverFromMemory ? throw new TimeoutException(reason, e) : State;
+            if (neverFromMemory)
+            {
+                throw new TimeoutException(reason, e);
+            }
+
+            return State;
         }
     }
 
@@ -315,7 +320,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         try
         {
             topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
-            var (reader, known) = (_source.Reader, _source.State);
+            var reader = _source.Reader;
+            var known = _source.State;
             if (topic is null && !known.IsEmpty)
             {
                 await SchemasTopic.CreateAsync(_client!, _options, cancellation);

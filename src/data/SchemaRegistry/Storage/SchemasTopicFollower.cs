@@ -25,7 +25,10 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     public SchemasTopicFollower(MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action unsettled)
     {
         MaxGroupBytes = maxBytes / 4;
-        (_logger, _unsettled, _partition, _replay) = (logger, unsettled, new TopicPartition(options.Topic, 0), new TopicReplay(topicId));
+        _logger = logger;
+        _unsettled = unsettled;
+        _partition = new TopicPartition(options.Topic, 0);
+        _replay = new TopicReplay(topicId);
         _producer = client.CreateProducer(
             new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
         var following = new FollowOptions<byte[]>(options.Topic, Apply)
@@ -108,7 +111,8 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     {
         _replay.MoveTo(nextOffset);
         _state = _replay.State;
-        (var before, _unsettledKeys) = (_unsettledKeys, _replay.Unsettled.Count);
+        var before = _unsettledKeys;
+        _unsettledKeys = _replay.Unsettled.Count;
         if (_unsettledKeys > before)
         {
             _unsettled();

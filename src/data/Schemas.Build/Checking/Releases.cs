@@ -14,7 +14,8 @@ internal sealed class Releases
 
     public Releases(string folderOfSchemas, BuildLog log)
     {
-        (_folder, _log) = (Path.Combine(folderOfSchemas, "Released"), log);
+        _folder = Path.Combine(folderOfSchemas, "Released");
+        _log = log;
         foreach (var release in Directory.Exists(_folder) ? Directory.GetDirectories(_folder) : [])
         {
             if (!int.TryParse(Path.GetFileName(release), NumberStyles.None, CultureInfo.InvariantCulture, out var number))

@@ -49,7 +49,9 @@ internal sealed class AvroRecords(BuildLog log)
             return true;
         }
 
-        var (space, name, definition) = (AvroInCSharp.NamespaceOf(type), AvroInCSharp.NameOf(type), AvroWriter.DefinitionOf(type));
+        var space = AvroInCSharp.NamespaceOf(type);
+        var name = AvroInCSharp.NameOf(type);
+        var definition = AvroWriter.DefinitionOf(type);
         if (_written.TryGetValue($"{space}.{name}", out var first))
         {
             if (first.Definition != definition)

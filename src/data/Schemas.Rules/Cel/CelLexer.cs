@@ -230,11 +230,21 @@ internal sealed class CelLexer(string text)
             foreach (var digit in digits)
             {
                 var number = char.IsAsciiHexDigit(digit) ? Convert.ToInt32(digit.ToString(), 16) : radix;
-                value = number < radix ? value * radix + number : throw Wrong(at, "an escape has too few digits");
+                if (number >= radix)
+                {
+                    throw Wrong(at, "an escape has too few digits");
+                }
+
+                value = value * radix + number;
             }
 
             _at += count;
-            return digits.Length == count && value <= 0x10FFFF ? (int)value : throw Wrong(at, "an escape is no character");
+            if (digits.Length != count || value > 0x10FFFF)
+            {
+                throw Wrong(at, "an escape is no character");
+            }
+
+            return (int)value;
         }
     }
 

@@ -48,11 +48,23 @@ internal static class CelMacros
             }
         }
 
-        return problem is null ? !decisive : throw problem;
+        if (problem is not null)
+        {
+            throw problem;
+        }
+
+        return !decisive;
     });
 
-    private static bool IsTrue(CelNode test, string name, object? item, CelScope? scope) =>
-        test.Evaluate(new CelScope(name, item, scope)) is bool value ? value : throw new CelException($"The test of '{name}' gives no boolean.");
+    private static bool IsTrue(CelNode test, string name, object? item, CelScope? scope)
+    {
+        if (test.Evaluate(new CelScope(name, item, scope)) is not bool value)
+        {
+            throw new CelException($"The test of '{name}' gives no boolean.");
+        }
+
+        return value;
+    }
 
     /// <summary>The items that a macro iterates over: those of a list, or the keys of a map.</summary>
     private static IEnumerable<object?> ItemsOf(CelNode target, CelScope? scope) => target.Evaluate(scope) switch

@@ -69,10 +69,23 @@ internal static class CelOperators
             }
         }
 
-        return problem is null ? !decisive : throw problem;
+        if (problem is not null)
+        {
+            throw problem;
+        }
+
+        return !decisive;
     });
 
-    public static object Not(object? value) => value is bool known ? !known : throw NoOverload("!", value);
+    public static object Not(object? value)
+    {
+        if (value is not bool known)
+        {
+            throw NoOverload("!", value);
+        }
+
+        return !known;
+    }
 
     public static object Negate(object? value) => value switch
     {

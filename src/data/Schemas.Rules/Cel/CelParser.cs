@@ -29,7 +29,12 @@ internal sealed class CelParser
 
         var parser = new CelParser(text);
         var node = parser.ReadExpression();
-        return parser.Token.Kind == CelTokenKind.End ? node : throw parser.Unexpected();
+        if (parser.Token.Kind != CelTokenKind.End)
+        {
+            throw parser.Unexpected();
+        }
+
+        return node;
     }
 
     private CelToken Token => _tokens[_next];
@@ -46,7 +51,12 @@ internal sealed class CelParser
     private bool TryReadOperation(string sign)
     {
         var isNext = TryRead(sign);
-        return isNext && ++_operations > MaxOperations ? throw new CelException($"The expression has more than {MaxOperations} operations.") : isNext;
+        if (isNext && ++_operations > MaxOperations)
+        {
+            throw new CelException($"The expression has more than {MaxOperations} operations.");
+        }
+
+        return isNext;
     }
 
     private void Require(string sign)
@@ -153,9 +163,12 @@ internal sealed class CelParser
     private CelNode ReadOperation(CelNode left, Func<CelNode> readRight)
     {
         var apply = CelOperators.Find(_tokens[_next++].Text);
-        _operations = _operations < MaxOperations
-            ? _operations + 1
-            : throw new CelException($"The expression has more than {MaxOperations} operations.");
+        if (_operations >= MaxOperations)
+        {
+            throw new CelException($"The expression has more than {MaxOperations} operations.");
+        }
+
+        _operations = _operations + 1;
         var right = readRight();
         return new CelNode(scope => apply(left.Evaluate(scope), right.Evaluate(scope)));
     }

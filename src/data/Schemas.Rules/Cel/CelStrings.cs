@@ -76,7 +76,8 @@ internal static class CelStrings
     /// <summary>Converts a position in code points to a UTF-16 index.</summary>
     private static int At(string text, long position)
     {
-        var (at, left) = (0, position);
+        var at = 0;
+        var left = position;
         foreach (var rune in text.EnumerateRunes())
         {
             if (left == 0)
@@ -88,11 +89,23 @@ internal static class CelStrings
             left--;
         }
 
-        return left == 0 ? at : throw new CelException($"The position {position} is none of a string of {LengthOf(text)} characters.");
+        if (left != 0)
+        {
+            throw new CelException($"The position {position} is none of a string of {LengthOf(text)} characters.");
+        }
+
+        return at;
     }
 
-    private static string Part(string text, long from, long to) =>
-        from <= to ? text[At(text, from)..At(text, to)] : throw new CelException($"A part of a string begins at {from}, behind its end at {to}.");
+    private static string Part(string text, long from, long to)
+    {
+        if (from > to)
+        {
+            throw new CelException($"A part of a string begins at {from}, behind its end at {to}.");
+        }
+
+        return text[At(text, from)..At(text, to)];
+    }
 
     private static string Map(string text, Func<char, bool> isMeant, Func<char, char> change) =>
         string.Create(text.Length, (text, isMeant, change), static (to, from) =>

@@ -41,9 +41,15 @@ internal static partial class CelTimes
 
     /// <summary>A duration of CEL is a 64-bit number of nanoseconds.</summary>
     /// <exception cref="OverflowException">The duration is longer.</exception>
-    public static TimeSpan InRange(TimeSpan duration) => duration.Duration().Ticks <= long.MaxValue / TimeSpan.NanosecondsPerTick
-        ? duration
-        : throw new OverflowException("A duration has at most 292 years.");
+    public static TimeSpan InRange(TimeSpan duration)
+    {
+        if (duration.Duration().Ticks > long.MaxValue / TimeSpan.NanosecondsPerTick)
+        {
+            throw new OverflowException("A duration has at most 292 years.");
+        }
+
+        return duration;
+    }
 
     public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
 
@@ -85,9 +91,12 @@ internal static partial class CelTimes
             return time.ToOffset(zone[0] == '-' ? -offset : offset);
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(zone), out var known)
-            ? TimeZoneInfo.ConvertTime(time, known)
-            : throw new CelException($"There is no time zone '{zone}'.");
+        if (!TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(zone), out var known))
+        {
+            throw new CelException($"There is no time zone '{zone}'.");
+        }
+
+        return TimeZoneInfo.ConvertTime(time, known);
     }
 
     /// <summary>Matches a fraction of a second with more than the seven digits that .NET keeps.</summary>

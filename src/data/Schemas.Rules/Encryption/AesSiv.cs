@@ -18,10 +18,18 @@ internal static class AesSiv
     /// <exception cref="CryptographicException">The data was changed, or encrypted with another key.</exception>
     public static byte[] Decrypt(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> data)
     {
-        var plain = data.Length >= Block ? Count(key, data[..Block], data[Block..]) : throw new AuthenticationTagMismatchException();
-        return CryptographicOperations.FixedTimeEquals(SyntheticIv(key, associated, plain), data[..Block])
-            ? plain
-            : throw new AuthenticationTagMismatchException();
+        if (data.Length < Block)
+        {
+            throw new AuthenticationTagMismatchException();
+        }
+
+        var plain = Count(key, data[..Block], data[Block..]);
+        if (!CryptographicOperations.FixedTimeEquals(SyntheticIv(key, associated, plain), data[..Block]))
+        {
+            throw new AuthenticationTagMismatchException();
+        }
+
+        return plain;
     }
 
     /// <summary>S2V, section 2.4.</summary>

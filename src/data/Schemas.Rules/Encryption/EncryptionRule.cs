@@ -23,7 +23,9 @@ internal sealed class EncryptionRule
 
     public EncryptionRule(SchemaRule rule, SchemaRules set, RuleMode mode)
     {
-        (_rule, _set, _writes) = (rule, set, mode == RuleMode.Write);
+        _rule = rule;
+        _set = set;
+        _writes = mode == RuleMode.Write;
         if (rule.Kind != RuleKind.Transform)
         {
             throw new FormatException("A rule that encrypts needs the kind TRANSFORM.");

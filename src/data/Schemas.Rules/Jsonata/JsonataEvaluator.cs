@@ -47,8 +47,11 @@ internal sealed class JsonataEvaluator
     private int _depth;
     private int _steps;
 
-    private JsonataEvaluator(object? root) =>
-        (_root, _input) = (root, root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root);
+    private JsonataEvaluator(object? root)
+    {
+        _root = root;
+        _input = root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root;
+    }
 
     /// <returns><see cref="JsonataValues.Nothing"/> if the expression matches nothing.</returns>
     /// <exception cref="JsonataException">The expression fails with this input.</exception>

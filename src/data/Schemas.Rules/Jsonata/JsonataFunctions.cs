@@ -41,7 +41,12 @@ internal static class JsonataFunctions
         ["single"] = new("af?", static a =>
         {
             var found = ItemsOf(a).Where((item, i) => a[1] == Nothing || JsonataValues.IsTrue(Call(a, item, (long)i))).ToList();
-            return found is [var only] ? Or(only) : throw new JsonataException($"'$single' has found {found.Count} values.");
+            if (found is not [var only])
+            {
+                throw new JsonataException($"'$single' has found {found.Count} values.");
+            }
+
+            return Or(only);
         }),
         ["reduce"] = new("afx?", static a =>
         {

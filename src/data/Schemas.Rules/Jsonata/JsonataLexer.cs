@@ -56,9 +56,12 @@ internal sealed class JsonataLexer(string text)
         {
             var end = text.IndexOf('`', start + 1);
             _at = end + 1;
-            return end < 0
-                ? throw Wrong(start, "a name in backticks has no end")
-                : new JsonataToken(JsonataTokenKind.Name, text[(start + 1)..end], start);
+            if (end < 0)
+            {
+                throw Wrong(start, "a name in backticks has no end");
+            }
+
+            return new JsonataToken(JsonataTokenKind.Name, text[(start + 1)..end], start);
         }
 
         if (char.IsAsciiDigit(first))
@@ -108,7 +111,12 @@ internal sealed class JsonataLexer(string text)
             }
 
             var end = text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
-            _at = end < 0 ? throw Wrong(_at, "a comment has no end") : end + 2;
+            if (end < 0)
+            {
+                throw Wrong(_at, "a comment has no end");
+            }
+
+            _at = end + 2;
         }
     }
 
@@ -140,9 +148,12 @@ internal sealed class JsonataLexer(string text)
                 var pattern = text[(start + 1).._at++];
                 var flags = text[_at..^text.AsSpan(_at).TrimStart("im").Length];
                 _at += flags.Length;
-                return pattern.Length == 0
-                    ? throw Wrong(start, "a pattern is empty")
-                    : new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, flags));
+                if (pattern.Length == 0)
+                {
+                    throw Wrong(start, "a pattern is empty");
+                }
+
+                return new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, flags));
             }
 
             depth += text[_at] switch { '(' or '[' or '{' => 1, ')' or ']' or '}' => -1, _ => 0 };
@@ -154,7 +165,8 @@ internal sealed class JsonataLexer(string text)
 
     private string ReadText(char quote)
     {
-        var (start, value) = (_at, new StringBuilder());
+        var start = _at;
+        var value = new StringBuilder();
         for (_at++; _at < text.Length; _at++)
         {
             if (text[_at] == quote)

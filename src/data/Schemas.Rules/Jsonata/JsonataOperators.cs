@@ -15,7 +15,8 @@ internal static class JsonataOperators
             case "!=":
                 return !isMissing && !JsonataValues.AreEqual(left, right);
             case "&":
-                var (before, behind) = (JsonataText.Of(left), JsonataText.Of(right));
+                var before = JsonataText.Of(left);
+                var behind = JsonataText.Of(right);
                 RuleBudget.SpendOnText((long)before.Length + behind.Length);
                 return before + behind;
             case "in":
@@ -50,7 +51,8 @@ internal static class JsonataOperators
             return (long)exact;
         }
 
-        var (x, y) = (JsonataValues.NumberOf(left)!.Value, JsonataValues.NumberOf(right)!.Value);
+        var x = JsonataValues.NumberOf(left)!.Value;
+        var y = JsonataValues.NumberOf(right)!.Value;
         return JsonataValues.Simplify(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y });
     }
 

@@ -59,7 +59,12 @@ internal sealed class JsonataParser
 
         var parser = new JsonataParser(text);
         var node = parser.Read(0);
-        return parser._token.Kind == JsonataTokenKind.End ? node : throw parser.Unexpected();
+        if (parser._token.Kind != JsonataTokenKind.End)
+        {
+            throw parser.Unexpected();
+        }
+
+        return node;
     }
 
     private JsonataException Unexpected() => new($"The expression is no JSONata: '{_token.Text}' is not expected at character {_token.At + 1}.");
@@ -95,9 +100,12 @@ internal sealed class JsonataParser
         var left = ReadValue();
         while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var next) && power < next)
         {
-            left = ++_operations <= MaxOperations
-                ? ReadOperator(left, next)
-                : throw new JsonataException($"The expression has more than {MaxOperations} operations.");
+            if (++_operations > MaxOperations)
+            {
+                throw new JsonataException($"The expression has more than {MaxOperations} operations.");
+            }
+
+            left = ReadOperator(left, next);
         }
 
         _depth--;
@@ -233,9 +241,12 @@ internal sealed class JsonataParser
                     arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder) ? JsonataKind.PartialCall : JsonataKind.Call,
                     "", [left, .. arguments]);
             case "{":
-                return left.Group is null
-                    ? left with { Group = ReadObject() }
-                    : throw new JsonataException("The expression is no JSONata: only one group may stand behind a path.");
+                if (left.Group is not null)
+                {
+                    throw new JsonataException("The expression is no JSONata: only one group may stand behind a path.");
+                }
+
+                return left with { Group = ReadObject() };
             case "^":
                 return ReadSort(left);
             case "?":
@@ -244,9 +255,12 @@ internal sealed class JsonataParser
                     ? new JsonataNode(JsonataKind.Condition, "", left, then, Read(0))
                     : new JsonataNode(JsonataKind.Condition, "", left, then);
             case ":=":
-                return left is { Kind: JsonataKind.Variable, Filters: [], Group: null }
-                    ? new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1))
-                    : throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
+                if (left is not { Kind: JsonataKind.Variable, Filters: [], Group: null })
+                {
+                    throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
+                }
+
+                return new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1));
             default:
                 return new JsonataNode(JsonataKind.Binary, sign, left, Read(power));
         }
@@ -291,7 +305,8 @@ internal sealed class JsonataParser
     private JsonataNode ReadSort(JsonataNode left)
     {
         Require("(");
-        var (terms, descending) = (new List<JsonataNode>(), new List<bool>());
+        var terms = new List<JsonataNode>();
+        var descending = new List<bool>();
         do
         {
             descending.Add(IsNext(">"));

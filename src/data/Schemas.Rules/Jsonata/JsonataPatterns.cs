@@ -58,7 +58,8 @@ internal static class JsonataPatterns
     /// <param name="with">A string, or a function of the match.</param>
     public static string Replace(string text, object? matcher, object? with, object? max)
     {
-        var (result, start) = (new StringBuilder(), 0);
+        var result = new StringBuilder();
+        var start = 0;
         foreach (var match in Find(text, matcher, max))
         {
             var part = with is string template

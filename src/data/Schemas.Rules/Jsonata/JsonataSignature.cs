@@ -15,7 +15,8 @@ internal sealed class JsonataSignature
     {
         for (var at = 0; at < text.Length && text[at] != ':'; at++)
         {
-            var (sign, start) = (text[at], at + 1);
+            var sign = text[at];
+            var start = at + 1;
             at = sign is '(' or '<' ? EndOf(text, at) : at;
             switch (sign)
             {
@@ -66,7 +67,8 @@ internal sealed class JsonataSignature
             return null;
         }
 
-        var (arguments, next) = (new List<object?>(Count), 0);
+        var arguments = new List<object?>(Count);
+        var next = 0;
         foreach (var (parameter, count) in _parameters.Zip(counts))
         {
             // As in JSONata's own engine, later arguments shift left into the place of an omitted optional argument.
@@ -115,7 +117,8 @@ internal sealed class JsonataSignature
             return next == given.Count;
         }
 
-        var (parameter, count) = (_parameters[index], 0);
+        var parameter = _parameters[index];
+        var count = 0;
         while (next + count < given.Count && (count == 0 || parameter.Has('+')) && parameter.Takes(given[next + count]))
         {
             count++;

@@ -64,8 +64,12 @@ internal static partial class JsonataStrings
     /// <param name="kept">The characters that stay encoded.</param>
     private static string DecodeUrl(string text, string kept) => Escapes().Replace(text, escapes =>
     {
-        var bytes = escapes.Length > 1 ? Convert.FromHexString(escapes.Value.Replace("%", "", StringComparison.Ordinal))
-            : throw new FormatException("A % lacks its two hexadecimal digits.");
+        if (escapes.Length <= 1)
+        {
+            throw new FormatException("A % lacks its two hexadecimal digits.");
+        }
+
+        var bytes = Convert.FromHexString(escapes.Value.Replace("%", "", StringComparison.Ordinal));
         return kept.Contains((char)bytes[0], StringComparison.Ordinal) ? escapes.Value : Utf8.GetString(bytes);
     });
 

@@ -15,7 +15,12 @@ internal static class JsonataText
     {
         if (number == 0 || !double.IsFinite(number))
         {
-            return number == 0 ? "0" : throw new JsonataException("A number is out of range.");
+            if (number != 0)
+            {
+                throw new JsonataException("A number is out of range.");
+            }
+
+            return "0";
         }
 
         var (mantissa, exponent) = Scientific(Math.Abs(number));

@@ -79,7 +79,8 @@ internal static class JsonataValues
             return [.. items];
         }
 
-        var (left, right) = (Sort([.. items.Take(items.Count / 2)], compare), Sort([.. items.Skip(items.Count / 2)], compare));
+        var left = Sort([.. items.Take(items.Count / 2)], compare);
+        var right = Sort([.. items.Skip(items.Count / 2)], compare);
         var sorted = new List<T>(items.Count);
         for (var (i, j) = (0, 0); i < left.Count || j < right.Count;)
         {

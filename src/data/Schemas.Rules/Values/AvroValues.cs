@@ -15,7 +15,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
     {
         var decoder = new AvroDecoder(data);
         var value = Read(_type, ref decoder, 0);
-        return decoder.Remaining == 0 ? value : throw new FormatException($"Behind the value stand {decoder.Remaining} more bytes.");
+        if (decoder.Remaining != 0)
+        {
+            throw new FormatException($"Behind the value stand {decoder.Remaining} more bytes.");
+        }
+
+        return value;
     }
 
     public override void Write(object? value, IBufferWriter<byte> destination)
@@ -312,7 +317,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 var branch = BranchOf(type, value);
                 return branch < 0 ? value : ChangeFields(type.Parts[branch], value, change, place);
             case (AvroKind.Array, IReadOnlyList<object?> list):
-                var (items, changed) = (list as UnionList, new UnionList());
+                var items = list as UnionList;
+                var changed = new UnionList();
                 for (var i = 0; i < list.Count; i++)
                 {
                     var item = ChangePart(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, change, place, out var itemBranch);

@@ -101,7 +101,8 @@ internal static class RuleJsonCodec
 
     private static object ReadReal(JsonElement json)
     {
-        var (number, text) = (json.GetDouble(), json.GetRawText());
+        var number = json.GetDouble();
+        var text = json.GetRawText();
         return double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture))
             ? number
             : ExactTexts.Keep(number, text);

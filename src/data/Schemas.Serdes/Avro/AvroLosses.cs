@@ -75,7 +75,8 @@ internal sealed class AvroLosses<T>
             return true;
         }
 
-        var (parts, others) = (PartsOf(left).ToList(), PartsOf(right).ToList());
+        var parts = PartsOf(left).ToList();
+        var others = PartsOf(right).ToList();
         var areSame = parts.Count == others.Count && parts.Zip(others).All(pair => AreSame(pair.First, pair.Second, begun));
         begun.Remove(left);
         return areSame;

@@ -29,9 +29,12 @@ internal sealed class AvroReaderCompiler
             case AvroKind.Union:
                 return ReadUnion(writer, type);
             case AvroKind.Null:
-                return type.IsNullable
-                    ? Expression.Block(Call(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared))
-                    : throw Mismatch(writer, type);
+                if (!type.IsNullable)
+                {
+                    throw Mismatch(writer, type);
+                }
+
+                return Expression.Block(Call(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared));
             case AvroKind.Record when type.Kind == ClrKind.Record:
                 return Declare(ReadRecord(writer, type.Type), type);
             case AvroKind.Array when type.Kind == ClrKind.List:

@@ -91,10 +91,13 @@ internal sealed class AvroTypeSchema
     {
         if (_named.TryGetValue(name, out var known))
         {
-            return known == type
-                ? name
-                : throw new NotSupportedException(
+            if (known != type)
+            {
+                throw new NotSupportedException(
                     $"{known} and {type} have the same name in Avro, {name}: give one of them another with [AvroName].");
+            }
+
+            return name;
         }
 
         _named[name] = type;

@@ -29,7 +29,8 @@ internal sealed class AvroWriterCompiler
     {
         var branches = schema.Kind == AvroKind.Union ? schema.Parts : [schema];
         var nullBranch = branches.ToList().FindIndex(branch => branch.Kind == AvroKind.Null);
-        var (write, problem) = ((Expression?)null, "");
+        Expression? write = null;
+        var problem = "";
         foreach (var i in Enumerable.Range(0, branches.Count).OrderBy(i => RankOf(branches[i], type.Type)))
         {
             if (write is not null)
@@ -131,7 +132,8 @@ internal sealed class AvroWriterCompiler
     private Delegate CompileFields(AvroType schema, ClrRecord record)
     {
         var value = Expression.Parameter(record.Type, "value");
-        var (variables, steps) = (new List<ParameterExpression>(), new List<Expression>());
+        var variables = new List<ParameterExpression>();
+        var steps = new List<Expression>();
         if (schema.Fields.Count == 0)
         {
             steps.Add(Call(nameof(AvroEncoder.WriteNull)));

@@ -79,12 +79,15 @@ internal static class ClrTypes
             }
         }
 
-        return type.IsInterface || type.IsAbstract || type.IsPrimitive || type.IsPointer || type == typeof(object)
-            || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type)
-            ? throw new NotSupportedException(
+        if (type.IsInterface || type.IsAbstract || type.IsPrimitive || type.IsPointer || type == typeof(object)
+            || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
+        {
+            throw new NotSupportedException(
                 $"There is no Avro type for {type}. Collections may be arrays, List, HashSet, Dictionary with strings as keys, "
-                + "and their interfaces; other types need public properties and a constructor.")
-            : new ClrType(type, isNullable, ClrKind.Record);
+                + "and their interfaces; other types need public properties and a constructor.");
+        }
+
+        return new ClrType(type, isNullable, ClrKind.Record);
     }
 
     private static ClrType Part(Type type, NullabilityInfo? nullability) =>

@@ -41,7 +41,12 @@ internal static class CompiledAvroHelpers
     public static T ReadSymbol<T>(ref AvroDecoder data, T[] values, bool[] isKnown, AvroType type)
     {
         var index = data.ReadSymbol(values.Length);
-        return isKnown[index] ? values[index] : throw new FormatException($"{typeof(T).Name} has no value '{type.Symbols[index]}'.");
+        if (!isKnown[index])
+        {
+            throw new FormatException($"{typeof(T).Name} has no value '{type.Symbols[index]}'.");
+        }
+
+        return values[index];
     }
 
     public static T ReadDefault<T>(byte[] bytes, AvroRead<T> read)
@@ -195,10 +200,16 @@ internal static class CompiledAvroHelpers
 
     public static TimeSpan SpanOf(long value, double unit) => new(TicksOf(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
 
-    public static long UnitsOf(TimeSpan time, double unit) => time >= TimeSpan.Zero && time < TimeSpan.FromDays(1)
-        ? UnitsOf(time.Ticks, unit)
-        : throw new FormatException(
-            $"A TimeSpan is a time of day in Avro, between 0 and 24 hours, and this one is {time}: let the member be a number for longer ones.");
+    public static long UnitsOf(TimeSpan time, double unit)
+    {
+        if (time < TimeSpan.Zero || time >= TimeSpan.FromDays(1))
+        {
+            throw new FormatException(
+                $"A TimeSpan is a time of day in Avro, between 0 and 24 hours, and this one is {time}: let the member be a number for longer ones.");
+        }
+
+        return UnitsOf(time.Ticks, unit);
+    }
 
     /// <param name="keepsZeros">Whether the result has the schema's scale, if a decimal can hold that many digits.</param>
     public static decimal DecimalOf(byte[] bytes, int scale, bool keepsZeros)
@@ -290,7 +301,12 @@ internal sealed class AvroRecordReader<T>
     public T Read(ref AvroDecoder data)
     {
         // With a recursive type, the data decides the nesting depth, so check the stack.
-        return RuntimeHelpers.TryEnsureSufficientExecutionStack() ? Body(ref data) : throw new FormatException("The data is nested too deeply.");
+        if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        {
+            throw new FormatException("The data is nested too deeply.");
+        }
+
+        return Body(ref data);
     }
 }
 

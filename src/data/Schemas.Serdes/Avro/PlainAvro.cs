@@ -38,7 +38,12 @@ internal sealed class PlainAvro<T> : DataFormat<T>
         {
             var decoder = new AvroDecoder(data);
             var value = read(ref decoder);
-            return decoder.Remaining == 0 ? value : throw new FormatException($"Behind the value stand {decoder.Remaining} more bytes.");
+            if (decoder.Remaining != 0)
+            {
+                throw new FormatException($"Behind the value stand {decoder.Remaining} more bytes.");
+            }
+
+            return value;
         };
     }
 }

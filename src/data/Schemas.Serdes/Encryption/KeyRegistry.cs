@@ -76,9 +76,15 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     private bool IsExpired(KeyBody dek, KeyName name) =>
         name.ExpiryDays > 0 && options.Time.GetUtcNow().ToUnixTimeMilliseconds() - dek.Ts > name.ExpiryDays * TimeSpan.MillisecondsPerDay;
 
-    private Task<KeyBody> CreateKekAsync(string path, KeyName name) => name.KmsType is null || name.KmsKeyId is null
-        ? throw new FormatException($"The registry has no key '{name.Kek}', and the rule lacks encrypt.kms.type or encrypt.kms.key.id to create it.")
-        : CreateAsync(Keks, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
+    private Task<KeyBody> CreateKekAsync(string path, KeyName name)
+    {
+        if (name.KmsType is null || name.KmsKeyId is null)
+        {
+            throw new FormatException($"The registry has no key '{name.Kek}', and the rule lacks encrypt.kms.type or encrypt.kms.key.id to create it.");
+        }
+
+        return CreateAsync(Keks, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
+    }
 
     /// <param name="path">Where to find the key of another writer that was first.</param>
     private async Task<KeyBody> CreateAsync(string list, KeyBody key, string path)

@@ -116,9 +116,12 @@ internal sealed class AvroParser
             throw Invalid("a union holds a union");
         }
 
-        return branches.GroupBy(branch => branch.BranchName).FirstOrDefault(group => group.Count() > 1) is { } twice
-            ? throw Invalid($"the union holds '{twice.Key}' twice")
-            : new AvroType(AvroKind.Union) { Parts = branches };
+        if (branches.GroupBy(branch => branch.BranchName).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        {
+            throw Invalid($"the union holds '{twice.Key}' twice");
+        }
+
+        return new AvroType(AvroKind.Union) { Parts = branches };
     }
 
     private AvroType ReadObject(JsonData json, string? space)
@@ -199,7 +202,12 @@ internal sealed class AvroParser
         record.Fields = [.. fields.Items.Select((field, i) => At("fields", () => At(i.ToString(CultureInfo.InvariantCulture), () =>
         {
             var read = ReadField(field, record, i);
-            return byName.TryAdd(read.Name, read) ? read : throw Invalid($"the record '{record.Name!.Full}' has two fields '{read.Name}'");
+            if (!byName.TryAdd(read.Name, read))
+            {
+                throw Invalid($"the record '{record.Name!.Full}' has two fields '{read.Name}'");
+            }
+
+            return read;
         })))];
         record.FieldsByName = byName;
         record.RequiredFields = record.Fields.Count(field => field.Default == null);
@@ -273,9 +281,12 @@ internal sealed class AvroParser
             return [];
         }
 
-        return aliases.Kind == JsonKind.Array && aliases.Items.All(alias => alias.Kind == JsonKind.Text)
-            ? aliases.Items.Select(alias => alias.Text)
-            : throw Invalid("'aliases' is no array of strings");
+        if (aliases.Kind != JsonKind.Array || !aliases.Items.All(alias => alias.Kind == JsonKind.Text))
+        {
+            throw Invalid("'aliases' is no array of strings");
+        }
+
+        return aliases.Items.Select(alias => alias.Text);
     }
 
     private static OrderedDictionary<string, JsonData> PropertiesOf(JsonData json, HashSet<string> attributes) =>

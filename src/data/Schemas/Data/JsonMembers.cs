@@ -27,7 +27,10 @@ internal readonly struct JsonMembers : IDisposable
     public static JsonMembers Order(JsonElement json, string type, Func<string, int> find)
     {
         var members = new JsonMembers(json.GetPropertyCount());
-        var (positions, values, count, isOrdered) = (members._positions, members._values, 0, true);
+        var positions = members._positions;
+        var values = members._values;
+        var count = 0;
+        var isOrdered = true;
         foreach (var member in json.EnumerateObject())
         {
             var name = JsonValues.NameOf(member);

@@ -16,7 +16,12 @@ internal static class JsonText
         {
             reader.Read();
             var value = ReadValue(ref reader);
-            return reader.Read() ? throw new InvalidSchemaException("Something follows the end of the JSON value.") : value;
+            if (reader.Read())
+            {
+                throw new InvalidSchemaException("Something follows the end of the JSON value.");
+            }
+
+            return value;
         }
         catch (JsonException exception)
         {

@@ -128,7 +128,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool ReadsCombined(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var (news, olds) = (Distinct(reader), Distinct(writer));
+        var news = Distinct(reader);
+        var olds = Distinct(writer);
         // anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword meaningless.
         var keepsMeaning = (writer.Kind, olds.Count, reader.Kind, news.Count) is (_, _, JsonSchemaKind.AnyOf, _) or (_, 1, _, 1)
             or (_, 1, JsonSchemaKind.OneOf, _) or (JsonSchemaKind.AllOf, _, _, 1);
@@ -173,8 +174,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool ReadsObject(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var (news, olds) = (PropertiesOf(reader), PropertiesOf(writer));
-        var (required, wasRequired) = (RequiredOf(reader), RequiredOf(writer));
+        var news = PropertiesOf(reader);
+        var olds = PropertiesOf(writer);
+        var required = RequiredOf(reader);
+        var wasRequired = RequiredOf(writer);
         return Within("required", () => All(olds.Keys.Where(news.ContainsKey), (name, _) =>
                 wasRequired.Contains(name) || !required.Contains(name) || news[name]["default"] != null || Fail("REQUIRED_ATTRIBUTE_ADDED", name)))
             & Within("properties", () => All(olds.Keys.Union(news.Keys).ToList(), (name, _) => Within(name, () =>
@@ -297,7 +300,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
                 return Reads(reader.At(dependency.Value), writer.At(old));
             }
 
-            var (names, before) = (dependency.Value.Items.Select(name => name.Text).ToHashSet(), old.Items.Select(name => name.Text).ToHashSet());
+            var names = dependency.Value.Items.Select(name => name.Text).ToHashSet();
+            var before = old.Items.Select(name => name.Text).ToHashSet();
             return names.IsSubsetOf(before) || Fail(before.IsSubsetOf(names) ? "DEPENDENCY_ARRAY_EXTENDED" : "DEPENDENCY_ARRAY_CHANGED");
         }));
 
@@ -320,7 +324,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool ReadsArray(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var (news, olds) = (TupleOf(reader), TupleOf(writer));
+        var news = TupleOf(reader);
+        var olds = TupleOf(writer);
         return Within("items", () => ReadsItems(reader, writer))
             & All(Enumerable.Range(0, Math.Max(news.Count, olds.Count)), (i, _) => Within($"items/{i.ToString(CultureInfo.InvariantCulture)}", () =>
                 i >= news.Count ? RestReadsItem(reader, writer.At(olds[i]))

@@ -6,7 +6,8 @@ internal static class JsonSchemaProblems
 {
     public static string Describe(string type, string path, ReadingCheck check)
     {
-        var (reader, writer) = (check.Reader, check.Writer);
+        var reader = check.Reader;
+        var writer = check.Writer;
         var description = type switch
         {
             "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL" =>

@@ -17,7 +17,8 @@ internal sealed partial record Incompatibility(string Type, string Reason, strin
         var reason = message;
         if (Problem().Match(message) is { Success: true } match)
         {
-            var (text, more) = (match.Groups["text"].Value, match.Groups["info"].Value);
+            var text = match.Groups["text"].Value;
+            var more = match.Groups["info"].Value;
             reason = more.Length == 0 || text.Contains(more, StringComparison.Ordinal) ? text : $"{text} ({more})";
         }
 

@@ -10,7 +10,8 @@ internal static class ProtoLocator
     public static int? FindLine(string text, IReadOnlyList<string> steps)
     {
         var lines = text.Split('\n');
-        var (from, to) = (0, lines.Length);
+        var from = 0;
+        var to = lines.Length;
         int? found = null;
         foreach (var step in steps)
         {
@@ -21,7 +22,9 @@ internal static class ProtoLocator
                 break;
             }
 
-            (found, from, to) = (line, line + 1, EndOfBlock(lines, line));
+            found = line;
+            from = line + 1;
+            to = EndOfBlock(lines, line);
         }
 
         return found;

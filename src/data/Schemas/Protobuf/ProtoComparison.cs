@@ -131,8 +131,10 @@ internal sealed class ProtoComparison(
 
     private bool ReadsType(Use reader, Use writer, string? label, string? oldLabel)
     {
-        var (type, old) = (readerTypes.Find(reader.Field.Type, reader.Scope), writerTypes.Find(writer.Field.Type, writer.Scope));
-        var (kind, oldKind) = (WireKindOf(reader.Field.Type, type), WireKindOf(writer.Field.Type, old));
+        var type = readerTypes.Find(reader.Field.Type, reader.Scope);
+        var old = writerTypes.Find(writer.Field.Type, writer.Scope);
+        var kind = WireKindOf(reader.Field.Type, type);
+        var oldKind = WireKindOf(writer.Field.Type, old);
         if ((kind == null) != (oldKind == null))
         {
             return KindChanged();

@@ -54,7 +54,8 @@ internal static class ProtoDescriptors
             Syntax = from.Syntax == "editions" ? from.Edition.ToString().TrimStart('_') : from.Syntax.Length > 0 ? from.Syntax : null,
             Package = from.HasPackage && from.Package.Length > 0 ? from.Package : null,
         };
-        var (publics, weak) = (from.PublicDependency.ToHashSet(), from.WeakDependency.ToHashSet());
+        var publics = from.PublicDependency.ToHashSet();
+        var weak = from.WeakDependency.ToHashSet();
         file.Imports.AddRange(from.Dependency.Select((name, i) => (name, publics.Contains(i) ? "public" : weak.Contains(i) ? "weak" : null)));
         file.Content.Options.AddRange(OptionsOf(from.Options));
         file.Content.Messages.AddRange(from.MessageType.Select(message => Read(message, file, 1)));

@@ -72,7 +72,8 @@ internal sealed class ProtoParser
                 owner.Enums.Add(ReadEnum());
                 return true;
             case "extend":
-                var (type, fields) = (Name(), new List<ProtoField>());
+                var type = Name();
+                var fields = new List<ProtoField>();
                 Block(() => fields.Add(ReadField(Word())));
                 owner.Extends.Add(new ProtoExtend(type, fields));
                 return true;
@@ -118,7 +119,9 @@ internal sealed class ProtoParser
 
     private ProtoOneOf ReadOneOf()
     {
-        var (name, fields, options) = (Name(), new List<ProtoField>(), new List<ProtoOption>());
+        var name = Name();
+        var fields = new List<ProtoField>();
+        var options = new List<ProtoOption>();
         Block(() =>
         {
             var word = Word();
@@ -158,15 +161,20 @@ internal sealed class ProtoParser
         }
 
         Expect(";");
-        return number is < 1 or > ProtoRange.MaxNumber
-            ? throw _tokens.Invalid($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}")
-            : new ProtoField(label, type, name, number, options, key);
+        if (number is < 1 or > ProtoRange.MaxNumber)
+        {
+            throw _tokens.Invalid($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
+        }
+
+        return new ProtoField(label, type, name, number, options, key);
     }
 
     private ProtoEnum ReadEnum()
     {
-        var (name, constants, reserved, options) =
-            (Name(), new List<ProtoConstant>(), new List<IReadOnlyList<ProtoRange>>(), new List<ProtoOption>());
+        var name = Name();
+        var constants = new List<ProtoConstant>();
+        var reserved = new List<IReadOnlyList<ProtoRange>>();
+        var options = new List<ProtoOption>();
         Block(() =>
         {
             var word = Word();
@@ -191,7 +199,9 @@ internal sealed class ProtoParser
 
     private ProtoService ReadService()
     {
-        var (name, rpcs, options) = (Name(), new List<ProtoRpc>(), new List<ProtoOption>());
+        var name = Name();
+        var rpcs = new List<ProtoRpc>();
+        var options = new List<ProtoOption>();
         Block(() =>
         {
             if (Word() is "option")
@@ -307,7 +317,12 @@ internal sealed class ProtoParser
         }
 
         Expect("=");
-        return name.Length > 0 ? new ProtoOption(name, ReadValue()) : throw _tokens.Invalid("an option has no name");
+        if (name.Length <= 0)
+        {
+            throw _tokens.Invalid("an option has no name");
+        }
+
+        return new ProtoOption(name, ReadValue());
     }
 
     private ProtoValue ReadValue()

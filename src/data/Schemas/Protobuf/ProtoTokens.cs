@@ -39,7 +39,8 @@ internal sealed class ProtoTokens
         _start = _at;
         if (_at == _text.Length)
         {
-            (Kind, Value) = (ProtoToken.End, "the end of the text");
+            Kind = ProtoToken.End;
+            Value = "the end of the text";
         }
         else if (_text[_at] is '"' or '\'')
         {
@@ -86,7 +87,12 @@ internal sealed class ProtoTokens
             {
                 var end = _text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
                 _start = _at;
-                _at = end < 0 ? throw Invalid("the comment has no end") : end + 2;
+                if (end < 0)
+                {
+                    throw Invalid("the comment has no end");
+                }
+
+                _at = end + 2;
             }
             else
             {
@@ -141,8 +147,12 @@ internal sealed class ProtoTokens
             _at++;
         }
 
-        return _at == from ? throw Invalid("an escape has no digits")
-            : _text[from.._at].Aggregate(
-                0, (number, digit) => (number * radix) + int.Parse(digit.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+        if (_at == from)
+        {
+            throw Invalid("an escape has no digits");
+        }
+
+        return _text[from.._at].Aggregate(
+            0, (number, digit) => (number * radix) + int.Parse(digit.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
     }
 }

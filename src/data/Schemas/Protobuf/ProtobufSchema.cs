@@ -84,16 +84,24 @@ internal sealed class ProtobufSchema : ParsedSchema
     }
 
     /// <exception cref="FormatException">The file has no such message.</exception>
-    public ProtoShape ShapeOf(IReadOnlyList<int>? messageIndexes) => MessageAt(messageIndexes) is { } message
-        ? _shapes.Of(message)
-        : throw new FormatException($"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
+    public ProtoShape ShapeOf(IReadOnlyList<int>? messageIndexes)
+    {
+        if (MessageAt(messageIndexes) is not { } message)
+        {
+            throw new FormatException($"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
+        }
+
+        return _shapes.Of(message);
+    }
 
     /// <summary>The position of a message in the file: the reverse of <see cref="ShapeOf"/>.</summary>
     /// <param name="name">The full name, including the package and the enclosing messages.</param>
     /// <returns>Null if the file has no message with that name.</returns>
     public IReadOnlyList<int>? IndexesOf(string name)
     {
-        var (around, scope, indexes) = (_file.Content, _file.Package, new List<int>());
+        var around = _file.Content;
+        var scope = _file.Package;
+        var indexes = new List<int>();
         while (scope != name)
         {
             var index = around.Messages.FindIndex(message =>

@@ -75,17 +75,28 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
     }
 
-    private RegisteredSchema Find(Func<RegisteredSchema, bool> isWanted, string otherwise) =>
-        _entries.Select(entry => entry.Registered).FirstOrDefault(isWanted) is { } found
-            ? found with { Subject = null, Version = null }
-            : throw new RegistryException(UnknownSchema, otherwise);
+    private RegisteredSchema Find(Func<RegisteredSchema, bool> isWanted, string otherwise)
+    {
+        if (_entries.Select(entry => entry.Registered).FirstOrDefault(isWanted) is not { } found)
+        {
+            throw new RegistryException(UnknownSchema, otherwise);
+        }
+
+        return found with { Subject = null, Version = null };
+    }
 
     private List<Entry> VersionsOf(string subject) => _entries.FindAll(entry => entry.Registered.Subject == subject);
 
-    private Entry VersionOf(string subject, int? version) => VersionsOf(subject) is { Count: > 0 } versions
-        ? versions.FindLast(entry => version is null || entry.Registered.Version == version)
-            ?? throw new RegistryException(UnknownVersion, $"Version {version} of '{subject}' not found.")
-        : throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found.");
+    private Entry VersionOf(string subject, int? version)
+    {
+        if (VersionsOf(subject) is not { Count: > 0 } versions)
+        {
+            throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found.");
+        }
+
+        return versions.FindLast(entry => version is null || entry.Registered.Version == version)
+            ?? throw new RegistryException(UnknownVersion, $"Version {version} of '{subject}' not found.");
+    }
 
     private IEnumerable<RegisteredSchema> Same(SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
         from entry in _entries

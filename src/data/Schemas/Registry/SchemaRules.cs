@@ -155,7 +155,8 @@ public sealed class SchemaRules
 
     private static SchemaRule RuleOf(JsonElement rule, RuleMode usual)
     {
-        var (kind, mode) = (TextOf(rule, "kind") ?? nameof(RuleKind.Transform), TextOf(rule, "mode") ?? usual.ToString());
+        var kind = TextOf(rule, "kind") ?? nameof(RuleKind.Transform);
+        var mode = TextOf(rule, "mode") ?? usual.ToString();
         return new SchemaRule(
             TextOf(rule, "name") ?? "",
             TextOf(rule, "doc"),

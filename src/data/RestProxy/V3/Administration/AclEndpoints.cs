@@ -58,9 +58,12 @@ internal static class AclEndpoints
     private static async Task CreateSeveral(ClusterRequest request)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.CreateAclsRequest);
-        var rules = body.Data is { Count: > 0 } data
-            ? data.Select(ToRule).Distinct().ToList()
-            : throw V3Errors.Payload("The data is a list of permissions.");
+        if (body.Data is not { Count: > 0 } data)
+        {
+            throw V3Errors.Payload("The data is a list of permissions.");
+        }
+
+        var rules = data.Select(ToRule).Distinct().ToList();
         (await request.Admin.CreateAclsAsync(rules, request.Cancellation)).ThrowIfFailed();
         await request.RespondDone();
     }
@@ -111,10 +114,13 @@ internal static class AclEndpoints
         var isFilter = rule.ResourceType == AclResourceType.Any
             || rule.Pattern is AclPattern.Any or AclPattern.Match
             || rule.Operation is AclOperation.Any or AclOperation.Unknown;
-        return isFilter || rule.Permission == AclPermission.Any
-            ? throw V3Errors.BadRequest(
-                "ANY and MATCH are for filters. A permission is about one resource_type, pattern_type, operation and permission.")
-            : rule;
+        if (isFilter || rule.Permission == AclPermission.Any)
+        {
+            throw V3Errors.BadRequest(
+                "ANY and MATCH are for filters. A permission is about one resource_type, pattern_type, operation and permission.");
+        }
+
+        return rule;
     }
 
     private static T Parse<T>(string name, string? text)

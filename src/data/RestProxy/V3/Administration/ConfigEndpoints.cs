@@ -154,8 +154,15 @@ internal static class ConfigEndpoints
         return owners.SelectMany(owner => found[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal).Select(owner.ToData));
     }
 
-    private static IReadOnlyCollection<ConfigChange> ToChanges(IReadOnlyList<AlterConfigEntry>? entries) =>
-        entries is { Count: > 0 } ? [.. entries.Select(ToChange)] : throw V3Errors.Payload("There are no settings to change.");
+    private static IReadOnlyCollection<ConfigChange> ToChanges(IReadOnlyList<AlterConfigEntry>? entries)
+    {
+        if (entries is not { Count: > 0 })
+        {
+            throw V3Errors.Payload("There are no settings to change.");
+        }
+
+        return [.. entries.Select(ToChange)];
+    }
 
     private static ConfigChange ToChange(AlterConfigEntry? entry)
     {

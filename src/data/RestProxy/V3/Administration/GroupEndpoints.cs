@@ -33,9 +33,12 @@ internal static class GroupEndpoints
         var id = request.Text("consumer_group_id");
         var group = await request.Admin.DescribeGroupAsync(id, cancellation: request.Cancellation);
         // Before Kafka 4.0, brokers describe groups that do not exist as dead ones.
-        return group.State == "Dead"
-            ? throw V3Errors.NotFound($"There is no consumer group '{id}'. The cluster's /consumer-groups lists them.")
-            : group;
+        if (group.State == "Dead")
+        {
+            throw V3Errors.NotFound($"There is no consumer group '{id}'. The cluster's /consumer-groups lists them.");
+        }
+
+        return group;
     }
 
     private static async Task List(ClusterRequest request)

@@ -88,7 +88,9 @@ internal static class LagEndpoints
                 .ThenBy(end => end.Key.Partition)
                 .Select(end =>
             {
-                var (partition, offset, reader) = (end.Key, committed[end.Key].Offset, readers.GetValueOrDefault(end.Key));
+                var partition = end.Key;
+                var offset = committed[end.Key].Offset;
+                var reader = readers.GetValueOrDefault(end.Key);
                 return new ConsumerLagData(
                     ConsumerLagData.Name,
                     ConsumerLagData.PlaceOf(place, partition).Metadata,

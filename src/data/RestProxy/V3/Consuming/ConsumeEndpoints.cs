@@ -58,7 +58,8 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
 
     private static async Task StreamAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText text)
     {
-        var (context, cancellation) = (request.Http, request.Cancellation);
+        var context = request.Http;
+        var cancellation = request.Cancellation;
         StreamLimits.Apply(context);
         context.Response.ContentType = Events;
         context.Response.Headers.CacheControl = "no-cache";

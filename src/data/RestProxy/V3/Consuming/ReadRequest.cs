@@ -80,10 +80,15 @@ internal sealed record ReadRequest(
         }
     }
 
-    public static long Number(string name, string text, long max) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= max
-            ? number
-            : throw V3Errors.BadRequest($"{name}={text} is no number from 0 to {max}.");
+    public static long Number(string name, string text, long max)
+    {
+        if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
+        {
+            throw V3Errors.BadRequest($"{name}={text} is no number from 0 to {max}.");
+        }
+
+        return number;
+    }
 
     public static EmbeddedFormat? FormatOf(string name, string? text) =>
         text is null or "" || text.Equals("auto", StringComparison.OrdinalIgnoreCase)

@@ -34,7 +34,11 @@ internal sealed class RecordSource : IAsyncDisposable
 
     private RecordSource(ClusterRequest request, ReadRequest read, bool isStream, SortedDictionary<int, long> offsets, TimeProvider time)
     {
-        (_request, _read, _isStream, _offsets, _time) = (request, read, isStream, offsets, time);
+        _request = request;
+        _read = read;
+        _isStream = isStream;
+        _offsets = offsets;
+        _time = time;
         // Turns readers away while the budget is exhausted, because each consumer may overdraw it by one batch.
         RequestMemory.Of(request.Http).Reserve(Options.MaxPartitionBytes);
         _seen = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
@@ -147,7 +151,8 @@ internal sealed class RecordSource : IAsyncDisposable
         if (_read.Group is not null && _isStream && _time.GetElapsedTime(_committedAt) >= CommitInterval)
         {
             await CommitAsync(_sent, cancellation);
-            (_sent, _committedAt) = (new Dictionary<int, long>(_offsets), _time.GetTimestamp());
+            _sent = new Dictionary<int, long>(_offsets);
+            _committedAt = _time.GetTimestamp();
         }
 
         if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_checkedAt) >= CheckInterval)

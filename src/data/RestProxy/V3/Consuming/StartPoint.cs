@@ -29,9 +29,12 @@ internal sealed record StartPoint(OffsetSpec? Spec, IReadOnlyDictionary<int, lon
             return new StartPoint(OffsetSpec.At(time), null);
         }
 
-        return text.Contains(':') && !text.Contains('-')
-            ? new StartPoint(null, Consuming.Offsets.Parse(name, text))
-            : throw V3Errors.BadRequest(
+        if (!text.Contains(':') || text.Contains('-'))
+        {
+            throw V3Errors.BadRequest(
                 $"{name}={text} is no start. It is beginning, end, a time such as 2021-02-05T19:14:42Z, or offsets such as 0:15,1:7.");
+        }
+
+        return new StartPoint(null, Consuming.Offsets.Parse(name, text));
     }
 }

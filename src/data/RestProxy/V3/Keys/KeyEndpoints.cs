@@ -107,9 +107,12 @@ internal sealed class KeyEndpoints(Upstream upstream)
             return keys.ReadLatestAsync<byte[], byte[]>(request.Topic, key, cancellation: request.Cancellation);
         }
 
-        return long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var version) || from == Latest
-            ? keys.ReadPageAsync<byte[], byte[]>(request.Topic, key, version, limit, cancellation: request.Cancellation)
-            : throw V3Errors.BadRequest($"{From}={from} is neither a version from 0 on nor {Latest}.");
+        if (!long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var version) && from != Latest)
+        {
+            throw V3Errors.BadRequest($"{From}={from} is neither a version from 0 on nor {Latest}.");
+        }
+
+        return keys.ReadPageAsync<byte[], byte[]>(request.Topic, key, version, limit, cancellation: request.Cancellation);
     }
 
     private static async Task RespondPageAsync(ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText text)

@@ -62,14 +62,24 @@ internal static class KeyParameter
             }
         }
 
-        return keys is [var key] ? key : throw V3Errors.BadRequest($"Give the parameter {Name} exactly once, as in ?{Name}=alice.");
+        if (keys is not [var key])
+        {
+            throw V3Errors.BadRequest($"Give the parameter {Name} exactly once, as in ?{Name}=alice.");
+        }
+
+        return key;
     }
 
     private static byte[] FromBase64(byte[] given)
     {
         // An unescaped plus arrives as a space, which the decoder would skip.
         var text = Encoding.Latin1.GetString(given).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
-        return Base64Url.IsValid(text) ? Base64Url.DecodeFromChars(text) : throw DataErrors.Malformed(KeyOrValue.Key, "It is not valid base64.");
+        if (!Base64Url.IsValid(text))
+        {
+            throw DataErrors.Malformed(KeyOrValue.Key, "It is not valid base64.");
+        }
+
+        return Base64Url.DecodeFromChars(text);
     }
 
     private static byte[] FromJson(byte[] given, DataWriter writer)
@@ -78,9 +88,12 @@ internal static class KeyParameter
         {
             using var json = Utf8.IsValid(given) ? JsonDocument.Parse(given) : throw DataErrors.Malformed(KeyOrValue.Key, "It is no UTF-8.");
             var key = new ArrayBufferWriter<byte>();
-            return writer.Write(json.RootElement, key)
-                ? key.WrittenSpan.ToArray()
-                : throw DataErrors.Malformed(KeyOrValue.Key, "It is null, and records without a key are not in the index.");
+            if (!writer.Write(json.RootElement, key))
+            {
+                throw DataErrors.Malformed(KeyOrValue.Key, "It is null, and records without a key are not in the index.");
+            }
+
+            return key.WrittenSpan.ToArray();
         }
         catch (JsonException e)
         {

@@ -7,10 +7,12 @@ internal static class BatchResponse
 {
     public static async Task<ReadOnlyMemory<byte>> WriteAsync(IReadOnlyList<(string Id, SentRecord Record)> sent, ResponseText text)
     {
-        var (successes, failures) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+        var successes = new ArrayBufferWriter<byte>();
+        var failures = new ArrayBufferWriter<byte>();
         successes.Write("""{"successes":["""u8);
         failures.Write("""],"failures":["""u8);
-        var (hasSucceeded, hasFailed) = (false, false);
+        var hasSucceeded = false;
+        var hasFailed = false;
         foreach (var (id, record) in sent)
         {
             var error = record.Error;

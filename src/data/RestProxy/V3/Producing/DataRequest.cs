@@ -24,7 +24,12 @@ internal sealed class DataRequest
 
     public bool NeedsSchema => Choice.Format is not { HasSchema: false } && !IsNull;
 
-    public void Clear() => (Choice, Data, IsGiven) = (default, default, false);
+    public void Clear()
+    {
+        Choice = default;
+        Data = default;
+        IsGiven = false;
+    }
 
     /// <param name="reader">Positioned just before the key or value.</param>
     /// <param name="json">What the reader reads.</param>

@@ -128,7 +128,9 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         if (_start < _end && _buffer[_start] != '{')
         {
             var found = (char)_buffer[_start];
-            (_isEnded, _start, _scanned) = (true, _end, _end);
+            _isEnded = true;
+            _start = _end;
+            _scanned = _end;
             // The stream has to end here, because the start of the next record cannot be found.
             found = char.IsAscii(found) && !char.IsControl(found) ? found : '?';
             throw V3Errors.BadRequest(
@@ -142,7 +144,9 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     {
         if (_rejection is not null || _start == _end)
         {
-            (_start, _scanned, _end) = (0, 0, 0);
+            _start = 0;
+            _scanned = 0;
+            _end = 0;
         }
         else if (_end == _buffer.Length)
         {

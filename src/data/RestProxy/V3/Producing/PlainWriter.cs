@@ -68,9 +68,12 @@ internal static class PlainWriter
         try
         {
             var text = reader.GetString()!.TrimEnd('=');
-            return Convert.TryFromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='), destination, out var written)
-                ? written
-                : throw V3Errors.BadRequest("Bad Request: data of the type BINARY is a string in base64.");
+            if (!Convert.TryFromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='), destination, out var written))
+            {
+                throw V3Errors.BadRequest("Bad Request: data of the type BINARY is a string in base64.");
+            }
+
+            return written;
         }
         catch (InvalidOperationException e)
         {

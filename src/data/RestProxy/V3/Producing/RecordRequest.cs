@@ -49,7 +49,10 @@ internal sealed class RecordRequest
     /// <exception cref="RejectedException">It does not describe a record.</exception>
     public void Read(ReadOnlyMemory<byte> json, bool isInBatch = false)
     {
-        (Id, Partition, Timestamp, Headers) = (null, null, null, null);
+        Id = null;
+        Partition = null;
+        Timestamp = null;
+        Headers = null;
         Key.Clear();
         Value.Clear();
         // Utf8JsonReader does not validate the bytes inside strings.

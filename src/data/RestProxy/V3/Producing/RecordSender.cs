@@ -27,8 +27,8 @@ internal sealed class RecordSender(
             var hasValue = request.Value.Write(valueWriter, _bytes);
             var written = _bytes.WrittenMemory;
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
-            var (key, value) =
-                (hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null, hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null);
+            var key = hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null;
+            var value = hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null;
             if (!_exists)
             {
                 await FindTopicAsync();

@@ -20,7 +20,12 @@ internal sealed class TopicCheck
         var found = await admin.DescribeTopicsAsync([topic], cancellation: cancellation);
         if (found.Errors.TryGetValue(topic, out var error))
         {
-            return error.Code == ErrorCode.UnknownTopicOrPartition ? false : throw error;
+            if (error.Code != ErrorCode.UnknownTopicOrPartition)
+            {
+                throw error;
+            }
+
+            return false;
         }
 
         _known.Add(topic, true, cost: 1);

@@ -15,7 +15,8 @@ internal static class AvroBranches
 
     public static bool TryGetNamed(AvroType union, JsonElement json, out int branch, out JsonElement value)
     {
-        (branch, value) = (-1, json);
+        branch = -1;
+        value = json;
         if (json.ValueKind == JsonValueKind.Null)
         {
             branch = union.FindBranch("null");
@@ -23,7 +24,8 @@ internal static class AvroBranches
         else if (json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 1)
         {
             var member = json.EnumerateObject().First();
-            (branch, value) = (union.FindBranch(JsonValues.NameOf(member)), member.Value);
+            branch = union.FindBranch(JsonValues.NameOf(member));
+            value = member.Value;
         }
 
         return branch >= 0;

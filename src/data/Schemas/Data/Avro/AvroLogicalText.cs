@@ -19,7 +19,8 @@ internal static partial class AvroLogicalText
     /// <summary>Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as numbers.</summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
-        var (logical, unit) = (type.LogicalType, UnitOf(type));
+        var logical = type.LogicalType;
+        var unit = UnitOf(type);
         var sinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
         var (seconds, fraction) = Int128.DivRem(sinceYearOne, NanosecondsPerSecond);
         var isTimeOfDay = IsTimeOfDay(type);
@@ -75,7 +76,12 @@ internal static partial class AvroLogicalText
             + long.Parse(fraction.Groups[1].Value.PadRight(9, '0'), CultureInfo.InvariantCulture);
         var (units, rest) = Int128.DivRem(nanoseconds, unit);
         units -= rest < 0 ? 1 : 0;
-        return units == (long)units ? (long)units : throw new FormatException($"'{text}' lies outside of what {type.LogicalType} can hold.");
+        if (units != (long)units)
+        {
+            throw new FormatException($"'{text}' lies outside of what {type.LogicalType} can hold.");
+        }
+
+        return (long)units;
     }
 
     /// <summary>The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
@@ -86,10 +92,13 @@ internal static partial class AvroLogicalText
         var point = text.IndexOf('.', StringComparison.Ordinal);
         var fraction = point < 0 ? "" : text[(point + 1)..].TrimEnd('0');
         var digits = (point < 0 ? text : text[..point]) + fraction.PadRight(scale, '0');
-        return fraction.Length <= scale && text.AsSpan().ContainsAnyInRange('0', '9') && BigInteger.TryParse(
-            digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
-            ? type.BytesOf(unscaled)
-            : throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
+        if (fraction.Length > scale || !text.AsSpan().ContainsAnyInRange('0', '9') || !BigInteger.TryParse(
+            digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        {
+            throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
+        }
+
+        return type.BytesOf(unscaled);
     }
 
     /// <summary>The unit of a date or time in nanoseconds; 0 for other types.</summary>

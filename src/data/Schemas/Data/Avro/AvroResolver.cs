@@ -55,7 +55,8 @@ internal sealed class AvroResolver
 
     private void Finish(AvroReadPlan reading)
     {
-        var (reader, writer) = (reading.Reader, reading.Writer);
+        var reader = reading.Reader;
+        var writer = reading.Writer;
         // Count only pairs of different types: the work for a single schema is already bounded by the length of its text.
         if (reader != writer
             && (_steps += 1 + reader.Fields.Count + reader.Parts.Count + writer.Fields.Count + writer.Parts.Count + writer.Symbols.Count) > MaxSteps)
@@ -86,7 +87,8 @@ internal sealed class AvroResolver
 
     private void FinishValue(AvroReadPlan reading)
     {
-        var (reader, writer) = (reading.Reader, reading.Writer);
+        var reader = reading.Reader;
+        var writer = reading.Writer;
         switch (writer.Kind)
         {
             case AvroKind.Record:
@@ -113,7 +115,8 @@ internal sealed class AvroResolver
 
     private void FinishFields(AvroReadPlan reading)
     {
-        var (reader, writer) = (reading.Reader, reading.Writer);
+        var reader = reading.Reader;
+        var writer = reading.Writer;
         var targets = new List<AvroFieldTarget>?[writer.Fields.Count];
         var missing = new List<AvroMissingField>();
         foreach (var field in reader.Fields)
@@ -179,7 +182,8 @@ internal sealed class AvroResolver
 
     private static AvroReadPlan Fail(AvroReadPlan reading, string problem)
     {
-        (reading.Action, reading.Problem) = (AvroAction.Fail, problem);
+        reading.Action = AvroAction.Fail;
+        reading.Problem = problem;
         return reading;
     }
 }

@@ -43,7 +43,12 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         {
             var reader = new Utf8JsonReader(data, new JsonReaderOptions { MaxDepth = DataPath.MaxDepth });
             var document = JsonDocument.ParseValue(ref reader);
-            return reader.Read() ? throw new FormatException("/: Something follows the end of the JSON value.") : document;
+            if (reader.Read())
+            {
+                throw new FormatException("/: Something follows the end of the JSON value.");
+            }
+
+            return document;
         }
         catch (JsonException exception)
         {

@@ -152,7 +152,8 @@ internal sealed class JsonValidation(long length)
         }
 
         var unique = rule.HasUniqueItems ? new HashSet<string>() : null;
-        var (index, contained) = (0, 0);
+        var index = 0;
+        var contained = 0;
         foreach (var item in value.EnumerateArray())
         {
             _place.Enter(index);

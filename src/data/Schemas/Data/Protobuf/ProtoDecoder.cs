@@ -17,7 +17,8 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
     public bool TryReadTag(out int number, out ProtoWire wire)
     {
         var isRead = TryReadVarint(out var tag);
-        (number, wire) = ((int)(tag >> 3), (ProtoWire)(tag & 7));
+        number = (int)(tag >> 3);
+        wire = (ProtoWire)(tag & 7);
         return isRead && tag <= uint.MaxValue && number > 0 && wire <= ProtoWire.Fixed32;
     }
 

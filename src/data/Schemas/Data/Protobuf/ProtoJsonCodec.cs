@@ -71,9 +71,15 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
         }
 
-        private static string TextOf(ProtoShape shape, JsonElement json) => json.ValueKind == JsonValueKind.String
-            ? JsonValues.TextOf(json)
-            : throw new FormatException($"{JsonValues.Describe(json)} is no value of the type '{shape.Name}'.");
+        private static string TextOf(ProtoShape shape, JsonElement json)
+        {
+            if (json.ValueKind != JsonValueKind.String)
+            {
+                throw new FormatException($"{JsonValues.Describe(json)} is no value of the type '{shape.Name}'.");
+            }
+
+            return JsonValues.TextOf(json);
+        }
 
         private void WriteAny(JsonElement json, int depth)
         {
@@ -148,7 +154,8 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
 
             using var members = JsonMembers.Order(json, shape.Name, find);
-            var (required, oneOfs) = (0, shape.HasOneOfs ? new HashSet<int>() : null);
+            var required = 0;
+            var oneOfs = shape.HasOneOfs ? new HashSet<int>() : null;
             for (var i = 0; i < members.Count; i++)
             {
                 var field = shape.Fields[members.PositionOf(i)];
@@ -241,7 +248,8 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 throw new FormatException($"{JsonValues.Describe(json)} is no map.");
             }
 
-            var (keyField, valueField) = (field.Message!.Fields[0], field.Message.Fields[1]);
+            var keyField = field.Message!.Fields[0];
+            var valueField = field.Message.Fields[1];
             foreach (var member in json.EnumerateObject())
             {
                 var key = JsonValues.NameOf(member);

@@ -244,7 +244,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
 
             // If a key occurs more than once, the last entry is used.
-            var (keyField, valueField) = (field.Message!.Fields[0], field.Message.Fields[1]);
+            var keyField = field.Message!.Fields[0];
+            var valueField = field.Message.Fields[1];
             var last = new Dictionary<string, int>();
             for (var i = from; i < to; i++)
             {
@@ -331,7 +332,12 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         private static ReadOnlySpan<byte> TextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int at, int depth)
         {
             var text = ContentAt(field, data, at, depth);
-            return Utf8.IsValid(text) ? text : throw new FormatException("The string is not in UTF-8.");
+            if (!Utf8.IsValid(text))
+            {
+                throw new FormatException("The string is not in UTF-8.");
+            }
+
+            return text;
         }
 
         private static ulong BitsAt(ReadOnlySpan<byte> data, int at)

@@ -8,7 +8,11 @@ internal readonly struct ProtoOccurrences : IDisposable
     // Each number has the field's position in its upper half and the start of its tag in the lower half, so one sort orders by both.
     private readonly long[] _found;
 
-    private ProtoOccurrences(long[] found, int count) => (_found, Count) = (found, count);
+    private ProtoOccurrences(long[] found, int count)
+    {
+        _found = found;
+        Count = count;
+    }
 
     public int Count { get; }
 
@@ -16,7 +20,8 @@ internal readonly struct ProtoOccurrences : IDisposable
     public static ProtoOccurrences Find(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
     {
         var found = ArrayPool<long>.Shared.Rent(16);
-        var (count, isOrdered) = (0, true);
+        var count = 0;
+        var isOrdered = true;
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {

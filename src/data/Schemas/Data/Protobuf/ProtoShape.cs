@@ -151,7 +151,8 @@ internal sealed class ProtoShape
 
     public ProtoShape(string name, ProtoForm form, Func<IEnumerable<ProtoFieldShape>> fields)
     {
-        (Name, Form) = (name, form);
+        Name = name;
+        Form = form;
         _content = new Lazy<Content>(
             () => new Content([.. fields().OrderBy(field => field.Number).Select((field, i) => field with { Position = i })]));
     }

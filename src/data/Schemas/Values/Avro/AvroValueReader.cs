@@ -12,7 +12,12 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     public static object? ReadAll(ReadOnlySpan<byte> data, AvroType schema, DataType type, ValueForm form)
     {
         var value = ReadFirst(data, schema, type, form, out var length);
-        return length == data.Length ? value : throw new FormatException($"{data.Length - length} bytes follow the end of the data.");
+        if (length != data.Length)
+        {
+            throw new FormatException($"{data.Length - length} bytes follow the end of the data.");
+        }
+
+        return value;
     }
 
     /// <summary>Reads the value at the start of the data. Others may follow it.</summary>
@@ -116,7 +121,8 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     /// <param name="schema">A map, or an array of records with a key and a value.</param>
     private Dictionary<object, object?> ReadMap(AvroType schema, DataType type)
     {
-        var (map, item) = (new Dictionary<object, object?>(), schema.Parts[0]);
+        var map = new Dictionary<object, object?>();
+        var item = schema.Parts[0];
         for (var count = _from.ReadBlock(); count > 0; count = _from.ReadBlock())
         {
             for (; count > 0; count--)

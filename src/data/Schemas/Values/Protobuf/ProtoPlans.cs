@@ -26,7 +26,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         }
 
         // A oneof becomes a choice, and comes before the other fields.
-        var (plans, fields) = (new List<ProtoFieldPlan>(), new List<DataField>());
+        var plans = new List<ProtoFieldPlan>();
+        var fields = new List<DataField>();
         foreach (var union in message.OneOfs)
         {
             var members = union.Fields.Select((field, i) => OfField(type, field, shape) with { Place = fields.Count, Member = i }).ToList();
