@@ -56,6 +56,13 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
         base.Dispose(disposing);
     }
 
-    private void Count(int bytes) =>
-        _written = _written + bytes <= max ? _written + bytes : throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
+    private void Count(int bytes)
+    {
+        if (_written + bytes > max)
+        {
+            throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
+        }
+
+        _written = _written + bytes;
+    }
 }

@@ -60,8 +60,8 @@ internal static class MachineFiles
     private static string[] FindSystems()
     {
         var processor = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant();
-        var isMusl = RuntimeInformation.RuntimeIdentifier is var name
-            && (name.Contains("musl", StringComparison.Ordinal) || name.StartsWith("alpine", StringComparison.Ordinal));
+        var name = RuntimeInformation.RuntimeIdentifier;
+        var isMusl = (name.Contains("musl", StringComparison.Ordinal) || name.StartsWith("alpine", StringComparison.Ordinal));
         string[] own = OperatingSystem.IsWindows() ? ["win"]
             : OperatingSystem.IsMacOS() ? ["osx", "unix"]
             : isMusl ? ["linux-musl", "linux", "unix"]

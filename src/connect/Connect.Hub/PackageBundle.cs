@@ -27,7 +27,8 @@ public static class PackageBundle
     /// <exception cref="HubException">A feed does not give a package, or all together are too large.</exception>
     internal static async Task WriteAsync(IReadOnlyList<ChosenPackage> packages, string bundle, CancellationToken cancellation)
     {
-        var (download, size) = ($"{bundle}.nupkg", 0L);
+        var download = $"{bundle}.nupkg";
+        var size = 0L;
         await using var zip = await ZipFile.OpenAsync(bundle, ZipArchiveMode.Create, cancellation);
         foreach (var package in packages)
         {

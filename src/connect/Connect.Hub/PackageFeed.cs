@@ -74,9 +74,12 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         await RequestAsync<FindPackageByIdResource, bool>(Timeout.InfiniteTimeSpan, cancellation, async (packages, cancellationToken) =>
         {
             await using var stream = new BoundedStream(File.Create(file), BoundedStream.MaxPackage, package.ToString());
-            return await packages.CopyNupkgToStreamAsync(package.Id, package.Version, stream, _cache, NullLogger.Instance, cancellationToken)
-                ? true
-                : throw new FeedException($"{Name} lists {package}, and does not give it.");
+            if (!await packages.CopyNupkgToStreamAsync(package.Id, package.Version, stream, _cache, NullLogger.Instance, cancellationToken))
+            {
+                throw new FeedException($"{Name} lists {package}, and does not give it.");
+            }
+
+            return true;
         });
         if (await FindHashAsync(package, cancellation) is { } expected)
         {
@@ -99,7 +102,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         if (source.IsLocal)
         {
             // Folders that NuGet has filled keep the hash beside each package.
-            var (id, version) = (package.Id.ToLowerInvariant(), package.Version.ToNormalizedString().ToLowerInvariant());
+            var id = package.Id.ToLowerInvariant();
+            var version = package.Version.ToNormalizedString().ToLowerInvariant();
             var file = Path.Combine(source.Source, id, version, $"{id}.{version}.nupkg.sha512");
             return File.Exists(file) ? Convert.FromBase64String((await File.ReadAllTextAsync(file, cancellation)).Trim()) : null;
         }

@@ -38,7 +38,8 @@ public sealed class PluginHub : IDisposable
     public async Task<(IReadOnlyList<PluginPackage> Packages, IReadOnlyList<FeedException> Problems)> FindAsync(
         CancellationToken cancellation = default)
     {
-        var (packages, problems) = (new List<PluginPackage>(), new List<FeedException>());
+        var packages = new List<PluginPackage>();
+        var problems = new List<FeedException>();
         foreach (var feed in GivenCount > 0 ? _feeds.Take(GivenCount) : _feeds)
         {
             try
@@ -85,9 +86,12 @@ public sealed class PluginHub : IDisposable
 
         var packages = await new PackageGraph(_feeds, GivenCount > 0 ? GivenCount : _feeds.Count, provided).ResolveAsync(id, version, cancellation);
         // The name in the package's own description becomes that of a folder.
-        return packages[0].Identity.Id.Equals(id, StringComparison.OrdinalIgnoreCase)
-            ? packages
-            : throw new HubException($"{id} is refused: {packages[0].Feed.Name} gives a package of another name for it.");
+        if (!packages[0].Identity.Id.Equals(id, StringComparison.OrdinalIgnoreCase))
+        {
+            throw new HubException($"{id} is refused: {packages[0].Feed.Name} gives a package of another name for it.");
+        }
+
+        return packages;
     }
 
     private static List<PackageSource> LoadConfigured()

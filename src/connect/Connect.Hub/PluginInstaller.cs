@@ -213,7 +213,8 @@ public sealed class PluginInstaller(string root)
         }
 
         var description = new NuspecReader(file);
-        var (id, version) = (description.GetId(), description.GetVersion().ToNormalizedString());
+        var id = description.GetId();
+        var version = description.GetVersion().ToNormalizedString();
         // Add the tag: a package that was installed by name need not have it.
         var package = PluginPackage.Of(id, version, description.GetDescription(), $"{PluginPackage.Tag} {description.GetTags()}")!;
         return new InstalledPlugin(

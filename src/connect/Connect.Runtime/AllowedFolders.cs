@@ -29,7 +29,12 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
             return null;
         }
 
-        return isStrict ? throw new ConfigException(problem.Message) : $"{problem.Message} The connector runs only while {StrictKey} is false.";
+        if (isStrict)
+        {
+            throw new ConfigException(problem.Message);
+        }
+
+        return $"{problem.Message} The connector runs only while {StrictKey} is false.";
     }
 
     /// <summary>Follows the symbolic links in an absolute path, whose end need not exist.</summary>

@@ -44,9 +44,12 @@ public sealed record ConnectOptions
                 "exactly.once.source.support=enabled needs a distributed worker: offsets in a file cannot be part of a transaction.");
         }
 
-        return settings.GetValueOrDefault(Runtime.OffsetFile.Setting) is { Length: > 0 } file
-            ? Of(settings) with { OffsetFile = file }
-            : throw new Api.ConfigException($"The required setting \"{Runtime.OffsetFile.Setting}\" is missing.");
+        if (settings.GetValueOrDefault(Runtime.OffsetFile.Setting) is not { Length: > 0 } file)
+        {
+            throw new Api.ConfigException($"The required setting \"{Runtime.OffsetFile.Setting}\" is missing.");
+        }
+
+        return Of(settings) with { OffsetFile = file };
     }
 
     /// <summary>

@@ -26,7 +26,9 @@ public sealed class ConnectServer : IAsyncDisposable
 
     private ConnectServer(ConnectOptions options, ILoggerFactory logs)
     {
-        (_options, _logs, _requests) = (options, new LogLevels(logs, options.LogLevel), new ConnectRequests(WorkerAsync));
+        _options = options;
+        _logs = new LogLevels(logs, options.LogLevel);
+        _requests = new ConnectRequests(WorkerAsync);
         _connectors = new ConnectorEndpoints(_requests);
     }
 
@@ -41,8 +43,18 @@ public sealed class ConnectServer : IAsyncDisposable
     /// </summary>
     public TimeSpan LeaveTimeout { get; private set; } = CloseTimeout;
 
-    private Worker Opened =>
-        _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result : throw new InvalidOperationException("The worker is not open.");
+    private Worker Opened
+    {
+        get
+        {
+            if (!_opened.Task.IsCompletedSuccessfully)
+            {
+                throw new InvalidOperationException("The worker is not open.");
+            }
+
+            return _opened.Task.Result;
+        }
+    }
 
     /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="ConnectOptions.RequestTimeout"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>

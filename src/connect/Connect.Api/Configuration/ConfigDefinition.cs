@@ -46,7 +46,12 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     public ConfigValues Parse(IReadOnlyDictionary<string, string?> settings)
     {
         var results = Check(settings, out var values);
-        return results.FirstOrDefault(result => result.Errors.Count > 0) is { } wrong ? throw new ConfigException(wrong.Errors[0]) : values;
+        if (results.FirstOrDefault(result => result.Errors.Count > 0) is { } wrong)
+        {
+            throw new ConfigException(wrong.Errors[0]);
+        }
+
+        return values;
     }
 
     /// <summary>Checks every setting, and reports all errors.</summary>

@@ -11,7 +11,12 @@ internal static class ConfigParser
         text ??= key.Default;
         if (text is null)
         {
-            return key.IsRequired ? throw new ConfigException($"The required setting \"{key.Name}\" is missing.") : null;
+            if (key.IsRequired)
+            {
+                throw new ConfigException($"The required setting \"{key.Name}\" is missing.");
+            }
+
+            return null;
         }
 
         var value = Read(key, key.Type == ConfigType.Password ? text : text.Trim());

@@ -8,8 +8,12 @@ public sealed class ConfigValues
     private readonly ConfigDefinition _definition;
     private readonly IReadOnlyDictionary<string, object?> _values;
 
-    internal ConfigValues(ConfigDefinition definition, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, object?> values) =>
-        (_definition, Settings, _values) = (definition, settings, values);
+    internal ConfigValues(ConfigDefinition definition, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, object?> values)
+    {
+        _definition = definition;
+        Settings = settings;
+        _values = values;
+    }
 
     /// <summary>All settings as they were given, also those that the plug-in does not define.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; }
@@ -49,10 +53,15 @@ public sealed class ConfigValues
     /// <summary>The items of a list; empty if the setting has no value.</summary>
     public IReadOnlyList<string> GetList(string name) => ValueOf(name) as IReadOnlyList<string> ?? [];
 
-    private object? ValueOf(string name) =>
-        _definition.Find(name) is null
-            ? throw new ArgumentException($"The setting '{name}' is not defined.", nameof(name))
-            : _values.GetValueOrDefault(name);
+    private object? ValueOf(string name)
+    {
+        if (_definition.Find(name) is null)
+        {
+            throw new ArgumentException($"The setting '{name}' is not defined.", nameof(name));
+        }
+
+        return _values.GetValueOrDefault(name);
+    }
 
     private static ConfigException Missing(string name) => new($"The required setting \"{name}\" is missing.");
 }

@@ -28,8 +28,15 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
 
     /// <summary>Reads a number, in any culture.</summary>
     /// <exception cref="FormatException">The string is not a number such as -12.50 or 1.2E3.</exception>
-    public static BigDecimal Parse(string text) =>
-        TryParse(text, out var value) ? value : throw new FormatException($"'{text}' is no decimal number.");
+    public static BigDecimal Parse(string text)
+    {
+        if (!TryParse(text, out var value))
+        {
+            throw new FormatException($"'{text}' is no decimal number.");
+        }
+
+        return value;
+    }
 
     /// <summary>
     /// Reads a number such as <c>-12.50</c> or <c>1E+3</c>, in any culture. Returns false for other text, and for an exponent beyond the limit.
@@ -71,7 +78,12 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         }
 
         var (quotient, remainder) = BigInteger.DivRem(Unscaled, BigInteger.Pow(10, Scale - scale));
-        return remainder.IsZero ? new BigDecimal(quotient, scale) : throw new DataException($"{this} has more than {scale} decimals.");
+        if (!remainder.IsZero)
+        {
+            throw new DataException($"{this} has more than {scale} decimals.");
+        }
+
+        return new BigDecimal(quotient, scale);
     }
 
     /// <summary>All digits, without an exponent.</summary>

@@ -63,9 +63,13 @@ public static class LogicalTypes
 
     /// <summary>The digits behind the point of a decimal's schema.</summary>
     /// <exception cref="DataException">The schema has no scale.</exception>
-    public static int ScaleOf(Schema schema) =>
-        schema.Parameters.TryGetValue(Scale, out var text)
-            && int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale)
-            ? scale
-            : throw new DataException($"The schema {schema} has no parameter '{Scale}'.");
+    public static int ScaleOf(Schema schema)
+    {
+        if (!schema.Parameters.TryGetValue(Scale, out var text) || !int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale))
+        {
+            throw new DataException($"The schema {schema} has no parameter '{Scale}'.");
+        }
+
+        return scale;
+    }
 }

@@ -15,7 +15,12 @@ public sealed class Struct : IEquatable<Struct>
     /// <exception cref="DataException">The schema is not a struct schema.</exception>
     public Struct(Schema schema)
     {
-        Schema = schema.Type == SchemaType.Struct ? schema : throw new DataException($"A struct needs the schema of one, and not {schema}.");
+        if (schema.Type != SchemaType.Struct)
+        {
+            throw new DataException($"A struct needs the schema of one, and not {schema}.");
+        }
+
+        Schema = schema;
         _values = new object?[schema.Fields.Count];
     }
 
@@ -70,9 +75,12 @@ public sealed class Struct : IEquatable<Struct>
     private int IndexOf(string field)
     {
         var index = Schema.IndexOf(field);
-        return index >= 0
-            ? index
-            : throw new DataException(
+        if (index < 0)
+        {
+            throw new DataException(
                 $"{Schema} has no field '{field}'. It has {string.Join(", ", Schema.Fields.Select(known => known.Name))}.");
+        }
+
+        return index;
     }
 }

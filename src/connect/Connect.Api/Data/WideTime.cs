@@ -86,14 +86,17 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <param name="offset">The distance from UTC; null where the text has none.</param>
     public static bool TryParse(string text, out WideTime time, out TimeSpan? offset)
     {
-        (time, offset) = (text switch { "infinity" => Infinity, "-infinity" => MinusInfinity, _ => default }, null);
+        time = text switch { "infinity" => Infinity, "-infinity" => MinusInfinity, _ => default };
+        offset = null;
         var match = Written().Match(text);
         if (!match.Success)
         {
             return time.IsInfinite;
         }
 
-        var (year, month, day) = (match.Groups["bc"].Success ? 1 - Part("year") : Part("year"), Part("month"), Part("day"));
+        var year = match.Groups["bc"].Success ? 1 - Part("year") : Part("year");
+        var month = Part("month");
+        var day = Part("day");
         if (month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth((year % YearsPerCycle) + YearsPerCycle, month))
         {
             return false;

@@ -69,10 +69,15 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
     private static string Shortened(string text) => text.Length > 100 ? $"{text[..100]}…" : text;
 
-    private static BigDecimal ReadDecimal(JsonElement value) =>
-        BigDecimal.TryParse(value.GetRawText(), out var number)
-            ? number
-            : throw new DataException($"{Shortened(value.GetRawText())} has too many digits for a decimal number.");
+    private static BigDecimal ReadDecimal(JsonElement value)
+    {
+        if (!BigDecimal.TryParse(value.GetRawText(), out var number))
+        {
+            throw new DataException($"{Shortened(value.GetRawText())} has too many digits for a decimal number.");
+        }
+
+        return number;
+    }
 
     private bool Fits(Schema schema, JsonElement json) => (schema.Type, json.ValueKind) switch
     {
@@ -287,9 +292,15 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
     private static JsonElement? MemberOf(JsonElement json, string name) => json.TryGetProperty(name, out var member) ? member : null;
 
-    private Struct ReadChoice(Schema schema, JsonElement value) => schema.Fields.FirstOrDefault(field => Fits(field.Schema, value)) is { } chosen
-        ? new Struct(schema) { [chosen.Name] = Read(chosen.Schema, value) }
-        : throw new DataException($"{value} is none of the alternatives.");
+    private Struct ReadChoice(Schema schema, JsonElement value)
+    {
+        if (schema.Fields.FirstOrDefault(field => Fits(field.Schema, value)) is not { } chosen)
+        {
+            throw new DataException($"{value} is none of the alternatives.");
+        }
+
+        return new Struct(schema) { [chosen.Name] = Read(chosen.Schema, value) };
+    }
 
     private object? ReadField(Field field, JsonElement? json)
     {

@@ -10,7 +10,11 @@ public abstract class PrimitiveConverter<T> : PlainConverter
     private readonly Schema _schema;
     private readonly int _size;
 
-    private protected PrimitiveConverter(Schema schema, int size) => (_schema, _size) = (schema.Optional(), size);
+    private protected PrimitiveConverter(Schema schema, int size)
+    {
+        _schema = schema.Optional();
+        _size = size;
+    }
 
     internal sealed override byte[]? Write(SchemaAndValue data)
     {

@@ -93,7 +93,8 @@ internal sealed class ValueTextReader
         var whole = number.Scale <= 0 || (number.Unscaled % System.Numerics.BigInteger.Pow(10, number.Scale)).IsZero
             ? number.WithScale(0).Unscaled
             : (System.Numerics.BigInteger?)null;
-        var (single, precise) = (float.Parse(word, CultureInfo.InvariantCulture), double.Parse(word, CultureInfo.InvariantCulture));
+        var single = float.Parse(word, CultureInfo.InvariantCulture);
+        var precise = double.Parse(word, CultureInfo.InvariantCulture);
         value = whole switch
         {
             { } integer when integer >= sbyte.MinValue && integer <= sbyte.MaxValue => new SchemaAndValue(Schema.Int8, (sbyte)integer),
@@ -115,7 +116,8 @@ internal sealed class ValueTextReader
             return left;
         }
 
-        var (first, second) = (Array.IndexOf(Widening, left.Type), Array.IndexOf(Widening, right.Type));
+        var first = Array.IndexOf(Widening, left.Type);
+        var second = Array.IndexOf(Widening, right.Type);
         return first < 0 || second < 0 || left.Name is not null || right.Name is not null ? null : first > second ? left : right;
     }
 

@@ -66,10 +66,15 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     }
 
     /// <returns>The packages other than this one.</returns>
-    private static List<SharedPackage> RequireCapacity(IReadOnlyList<SharedPackage> packages, string id, string version) =>
-        packages.Where(package => !package.Is(id, version)).ToList() is { Count: < MaxPackages } others
-            ? others
-            : throw new RejectedException(StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
+    private static List<SharedPackage> RequireCapacity(IReadOnlyList<SharedPackage> packages, string id, string version)
+    {
+        if (packages.Where(package => !package.Is(id, version)).ToList() is not { Count: < MaxPackages } others)
+        {
+            throw new RejectedException(StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
+        }
+
+        return others;
+    }
 
     private static string? Cut(string? text, int length) => text?.Length > length ? $"{text[..length]}…" : text;
 

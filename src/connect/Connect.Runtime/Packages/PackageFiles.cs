@@ -23,7 +23,9 @@ internal sealed class PackageFiles(MilenaClient client)
         await using var consumer = client.CreateConsumer<string, byte[]>();
         await using var file = File.OpenRead(bundle);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var (id, pieces, from) = (Guid.NewGuid().ToString("N"), 0, await EndAsync(consumer, cancellation));
+        var id = Guid.NewGuid().ToString("N");
+        var pieces = 0;
+        var from = await EndAsync(consumer, cancellation);
         while (file.Position < file.Length)
         {
             var piece = new byte[Math.Min(PieceBytes, file.Length - file.Position)];
@@ -51,7 +53,8 @@ internal sealed class PackageFiles(MilenaClient client)
             consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = position });
         }
 
-        var (pieces, lastProgress) = (0, TimeProvider.System.GetTimestamp());
+        var pieces = 0;
+        var lastProgress = TimeProvider.System.GetTimestamp();
         while (position < end)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -68,7 +71,8 @@ internal sealed class PackageFiles(MilenaClient client)
 
             if (consumer.Position(Partition) is { } next && next > position)
             {
-                (position, lastProgress) = (next, TimeProvider.System.GetTimestamp());
+                position = next;
+                lastProgress = TimeProvider.System.GetTimestamp();
             }
             else if (TimeProvider.System.GetElapsedTime(lastProgress) > Timeout)
             {

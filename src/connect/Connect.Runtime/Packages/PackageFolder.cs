@@ -86,7 +86,8 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
         {
             return await WithScratchAsync<string?>(async scratch =>
             {
-                var (bundle, unpacked) = (Path.Combine(scratch, "bundle"), Path.Combine(scratch, "unpacked"));
+                var bundle = Path.Combine(scratch, "bundle");
+                var unpacked = Path.Combine(scratch, "unpacked");
                 await files.DownloadAsync(package.Upload, bundle, cancellation);
                 await options.Bundles.UnpackAsync(bundle, unpacked, cancellation);
                 DiskSync.SyncFolder(unpacked);

@@ -35,7 +35,9 @@ internal sealed class PackageLog : IAsyncDisposable
 
     private PackageLog(MilenaClient client, Guid topicId, string key, Action moved)
     {
-        (_producer, _topicId, _key) = (client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero }), topicId, Encoding.UTF8.GetBytes(key));
+        _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
+        _topicId = topicId;
+        _key = Encoding.UTF8.GetBytes(key);
         var following = new FollowOptions<string>(HubOptions.ListTopic, Apply) { IsOrdered = true, Moved = _ => moved() };
         _follower = new TopicFollower<string>(client, following, topicId, 1);
     }
@@ -84,7 +86,12 @@ internal sealed class PackageLog : IAsyncDisposable
     {
         var offset = await SendAsync(ListKey, list, cancellation);
         await CatchUpAsync(pastOpenTransactions: true, cancellation);
-        return offset >= 0 ? offset == list.Offset : throw new ClientException(ErrorCode.RequestTimedOut, "The broker has named no offset.");
+        if (offset < 0)
+        {
+            throw new ClientException(ErrorCode.RequestTimedOut, "The broker has named no offset.");
+        }
+
+        return offset == list.Offset;
     }
 
     public Task ReportAsync(NodeReport report, CancellationToken cancellation) => SendAsync(ReportKey, report, cancellation);
@@ -125,7 +132,8 @@ internal sealed class PackageLog : IAsyncDisposable
         {
             if (JsonSerializer.Deserialize<PackageList>(json, Json) is { } list && list.Offset == record.Offset)
             {
-                (_list, _hasForeignList) = (list, false);
+                _list = list;
+                _hasForeignList = false;
             }
         }
         else if (JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report

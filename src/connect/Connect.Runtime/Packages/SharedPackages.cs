@@ -75,7 +75,10 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
             _log = log;
             PackageList? applied = null;
-            var (pause, triedAt, isWhole, wasForeign) = (FirstRetry, 0L, true, false);
+            var pause = FirstRetry;
+            var triedAt = 0L;
+            var isWhole = true;
+            var wasForeign = false;
             while (true)
             {
                 var list = ListOf(log);
@@ -84,7 +87,9 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
                 {
                     pause = isNew ? FirstRetry : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, MaxRetry.Ticks));
                     isWhole = await ApplyAsync(log, list);
-                    (applied, triedAt, _failure) = (list, TimeProvider.System.GetTimestamp(), null);
+                    applied = list;
+                    triedAt = TimeProvider.System.GetTimestamp();
+                    _failure = null;
                     _ready.TrySetResult();
                 }
 

@@ -34,7 +34,8 @@ public sealed partial class PluginCatalog
     /// <param name="paths">Folders with plug-ins, or parents of such folders (<c>plugin.path</c>). They need not exist yet.</param>
     public PluginCatalog(IReadOnlyList<Assembly> assemblies, IReadOnlyList<string> paths, ILogger? logger = null)
     {
-        (_paths, _logger) = (paths, logger ?? NullLogger.Instance);
+        _paths = paths;
+        _logger = logger ?? NullLogger.Instance;
         _builtIn =
         [
             .. assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes()).Select(Plugin.Of)
@@ -62,16 +63,28 @@ public sealed partial class PluginCatalog
     /// The plug-in cannot be used, or does not exist. In that case the message lists the available ones.
     /// </exception>
     public T Create<T>(PluginKind kind, string name, string? version = null)
-        where T : class =>
-        Find(kind, name, version) is { } plugin ? plugin.Create<T>() : throw Missing(
-            name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed.");
+        where T : class
+    {
+        if (Find(kind, name, version) is not { } plugin)
+        {
+            throw Missing(
+                name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed.");
+        }
+
+        return plugin.Create<T>();
+    }
 
     /// <summary>Like <see cref="Create"/>, with an error that names the setting.</summary>
     internal T CreateFor<T>(string setting, PluginKind kind, string name, string? version)
-        where T : class =>
-        Find(kind, name, version) is { } plugin
-            ? plugin.Create<T>()
-            : throw new ConfigException(setting, name, Missing(name, version, [kind], $"Class {name} could not be found.").Message);
+        where T : class
+    {
+        if (Find(kind, name, version) is not { } plugin)
+        {
+            throw new ConfigException(setting, name, Missing(name, version, [kind], $"Class {name} could not be found.").Message);
+        }
+
+        return plugin.Create<T>();
+    }
 
     /// <summary>Creates the error for a plug-in that was not found: there is no such class, or not in this version.</summary>
     /// <param name="noClass">The start of the message for an unknown class. The nearest and the available names are appended.</param>

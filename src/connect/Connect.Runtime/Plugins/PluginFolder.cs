@@ -29,7 +29,8 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     /// <summary>Loads the plug-ins of a folder. Never fails: <see cref="Problem"/> has the cause.</summary>
     public static PluginFolder Load(string path)
     {
-        var (plugins, problems) = (new List<Plugin>(), new List<string>());
+        var plugins = new List<Plugin>();
+        var problems = new List<string>();
         try
         {
             var files = Read(path);

@@ -44,7 +44,12 @@ internal sealed partial class PluginVersions
             versions._ranges.Add(VersionRange.TryParse(range, allowFloating: false, out var parsed) ? parsed : throw Wrong(given));
         }
 
-        return versions._ranges.Count > 0 ? versions : throw Wrong(given);
+        if (versions._ranges.Count <= 0)
+        {
+            throw Wrong(given);
+        }
+
+        return versions;
     }
 
     public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));

@@ -80,7 +80,8 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
     {
         try
         {
-            return Strict.GetString(bytes) is var text && !text.Any(letter => char.IsControl(letter) && letter is not ('\t' or '\r' or '\n'))
+            var text = Strict.GetString(bytes);
+            return !text.Any(letter => char.IsControl(letter) && letter is not ('\t' or '\r' or '\n'))
                 ? text
                 : null;
         }

@@ -83,9 +83,12 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         try
         {
             using var document = await JsonDocument.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
-            return document.RootElement.ValueKind == JsonValueKind.Object
-                ? document.RootElement.Clone()
-                : throw BadRequest("The request's body must be a JSON object.");
+            if (document.RootElement.ValueKind != JsonValueKind.Object)
+            {
+                throw BadRequest("The request's body must be a JSON object.");
+            }
+
+            return document.RootElement.Clone();
         }
         catch (JsonException e)
         {

@@ -43,7 +43,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task ListAsync(HttpContext context)
     {
         var worker = await requests.WorkerAsync(context);
-        var (expanded, shown) = (context.Request.Query["expand"], new RedactedSettings(context, worker));
+        var expanded = context.Request.Query["expand"];
+        var shown = new RedactedSettings(context, worker);
         await ConnectRequests.RespondAsync(context, json =>
         {
             if (expanded.Count == 0)
@@ -88,9 +89,12 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     /// <exception cref="RejectedException">The connector exists, or its settings are wrong.</exception>
     public async Task<Stored> CreateAsync(JsonElement body, CancellationToken cancellation)
     {
-        var settings = body.TryGetProperty("config", out var config)
-            ? ConnectRequests.SettingsOf(config)
-            : throw ConnectRequests.BadRequest("The request has no 'config'.");
+        if (!body.TryGetProperty("config", out var config))
+        {
+            throw ConnectRequests.BadRequest("The request has no 'config'.");
+        }
+
+        var settings = ConnectRequests.SettingsOf(config);
         var name = (body.TryGetProperty("name", out var given) ? given.GetString() : settings.GetValueOrDefault(ConnectorSettings.Name))?.Trim()
             ?? "";
         var state = body.TryGetProperty("initial_state", out var initial) && initial.GetString() is { } text

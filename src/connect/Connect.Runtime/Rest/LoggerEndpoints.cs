@@ -35,9 +35,12 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     {
         var logger = context.PathValue("logger")!;
         var body = await ConnectRequests.BodyAsync(context);
-        var name = body.TryGetProperty("level", out var given) && given.ValueKind == JsonValueKind.String
-            ? given.GetString()
-            : throw ConnectRequests.BadRequest("The request has no 'level', such as DEBUG.");
+        if (!body.TryGetProperty("level", out var given) || given.ValueKind != JsonValueKind.String)
+        {
+            throw ConnectRequests.BadRequest("The request has no 'level', such as DEBUG.");
+        }
+
+        var name = given.GetString();
         var level = LogLevels.Find(name) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
         if (string.Equals(context.Request.Query["scope"], "cluster", StringComparison.OrdinalIgnoreCase))
         {

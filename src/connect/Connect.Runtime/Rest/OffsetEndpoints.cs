@@ -244,7 +244,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             }
         }
 
-        var (admin, group) = (worker.Parts.Client.Admin, SinkGroup.Of(connector));
+        var admin = worker.Parts.Client.Admin;
+        var group = SinkGroup.Of(connector);
         try
         {
             if (offsets.Count > 0)
@@ -272,12 +273,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     }
 
     /// <summary>Numbers may be written as strings.</summary>
-    private static long Number(object value, long max, string what) =>
-        long.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && number <= max
-            ? number
-            : throw ConnectRequests.BadRequest(
+    private static long Number(object value, long max, string what)
+    {
+        if (!long.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
+        {
+            throw ConnectRequests.BadRequest(
                 $"A sink's {what} is a whole number, and not '{value}'.");
+        }
+
+        return number;
+    }
 
     private static async Task SayAsync(HttpContext context, Worker worker, ConnectorConfig connector, string done)
     {

@@ -13,15 +13,19 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
 {
     public async Task ListAsync(HttpContext context)
     {
-        var found = options.FindPackages is { } find
-            ? await find(ConnectRequests.Flag(context, "feeds"), context.RequestAborted)
-            : throw new RejectedException(StatusCodes.Status404NotFound, "This worker has no list of packages.");
+        if (options.FindPackages is not { } find)
+        {
+            throw new RejectedException(StatusCodes.Status404NotFound, "This worker has no list of packages.");
+        }
+
+        var found = await find(ConnectRequests.Flag(context, "feeds"), context.RequestAborted);
         var worker = await requests.WorkerAsync(context);
         var list = worker.Packages?.List ?? PackageList.None;
         var here = found.Packages.Where(package => package.State != PackageState.Available).Select(package => (package.Id, package.Version))
             .Concat(list.Packages.Select(package => (package.Id, package.Version)))
             .ToLookup(entry => entry.Id, entry => entry.Version, StringComparer.OrdinalIgnoreCase);
-        var (plugins, folders) = (worker.Plugins.All, worker.Plugins.Folders);
+        var plugins = worker.Plugins.All;
+        var folders = worker.Plugins.Folders;
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();

@@ -42,7 +42,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
     public async Task DescribeAsync(HttpContext context)
     {
         var worker = await requests.WorkerAsync(context);
-        var (name, version) = (context.PathValue("plugin")!, context.Request.Query["version"].FirstOrDefault());
+        var name = context.PathValue("plugin")!;
+        var version = context.Request.Query["version"].FirstOrDefault();
         var (plugin, config) = Find(worker.Plugins, name, version);
         var keys = plugin.Kind is PluginKind.Source or PluginKind.Sink
             ? config.Concat(ConnectorSettings.Common).Concat(RunnerSettings.Of(plugin.Kind))

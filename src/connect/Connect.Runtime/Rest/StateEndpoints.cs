@@ -56,7 +56,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     public async Task RestartAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        var (includeTasks, onlyFailed) = (ConnectRequests.Flag(context, "includeTasks"), ConnectRequests.Flag(context, "onlyFailed"));
+        var includeTasks = ConnectRequests.Flag(context, "includeTasks");
+        var onlyFailed = ConnectRequests.Flag(context, "onlyFailed");
         // Take the statuses before the request is written: a failed job may run again before the write completes.
         var response = StateJson.WriteValue(
             json => Write(
@@ -192,8 +193,13 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     private static string UnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
 
-    private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> unknown) =>
-        int.TryParse(context.PathValue("task"), out var task) && task >= 0 && task < connector.Tasks.Length && connector.Target != TargetState.Stopped
-            ? task
-            : throw new RejectedException(StatusCodes.Status404NotFound, unknown(connector.Name));
+    private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> unknown)
+    {
+        if (!int.TryParse(context.PathValue("task"), out var task) || task < 0 || task >= connector.Tasks.Length || connector.Target == TargetState.Stopped)
+        {
+            throw new RejectedException(StatusCodes.Status404NotFound, unknown(connector.Name));
+        }
+
+        return task;
+    }
 }

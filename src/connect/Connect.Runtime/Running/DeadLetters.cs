@@ -31,7 +31,8 @@ internal sealed class DeadLetters : IAsyncDisposable
 
     private DeadLetters(TaskSetup setup, ConfigValues config, string topic, Producer producer)
     {
-        (_setup, _topic) = (setup, topic);
+        _setup = setup;
+        _topic = topic;
         _replicas = config.Find(Replicas) is null ? null : config.GetInt(Replicas);
         _hasContext = config.GetBoolean(WithContext);
         _producer = producer;
@@ -45,10 +46,15 @@ internal sealed class DeadLetters : IAsyncDisposable
     public void TrackOriginal(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);
 
     /// <exception cref="ConnectException">The record is not one that the sink was given.</exception>
-    public ConsumedRecord<byte[], byte[]> OriginalOf(SinkRecord record) =>
-        _originals.TryGetValue(record, out var original)
-            ? original
-            : throw new ConnectException($"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
+    public ConsumedRecord<byte[], byte[]> OriginalOf(SinkRecord record)
+    {
+        if (!_originals.TryGetValue(record, out var original))
+        {
+            throw new ConnectException($"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
+        }
+
+        return original;
+    }
 
     /// <summary>Queues a record for writing. <see cref="FlushAsync"/> reports whether it was written.</summary>
     /// <exception cref="ClientException">The topic is missing and cannot be created.</exception>

@@ -22,7 +22,11 @@ internal sealed class ProcessingContext
 
     public string ClassName { get; private set; } = "";
 
-    public void Set(string stage, string className) => (Stage, ClassName) = (stage, className);
+    public void Set(string stage, string className)
+    {
+        Stage = stage;
+        ClassName = className;
+    }
 }
 
 /// <summary>Why a record is skipped.</summary>
@@ -49,7 +53,8 @@ internal sealed partial class ErrorPolicy
     public ErrorPolicy(TaskRunner task)
     {
         var config = ConnectorSettings.Common.Parse(task.Settings);
-        (_task, _time) = (task, task.Setup.Parts.Time);
+        _task = task;
+        _time = task.Setup.Parts.Time;
         _retryTimeout = config.GetMs("errors.retry.timeout");
         _maxPause = config.GetMs("errors.retry.delay.max.ms");
         _isLogging = config.GetBoolean("errors.log.enable");

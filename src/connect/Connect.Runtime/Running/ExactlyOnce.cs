@@ -69,10 +69,13 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
     public static bool IsEnabled(IReadOnlyDictionary<string, string?> worker)
     {
         var mode = worker.GetValueOrDefault(WorkerSupport) ?? WorkerModes[0];
-        return WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase)
-            ? mode.Equals(WorkerModes[^1], StringComparison.OrdinalIgnoreCase)
-            : throw new ConfigException(
+        if (!WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase))
+        {
+            throw new ConfigException(
                 WorkerSupport, mode, $"Write one of {string.Join(", ", WorkerModes).ToUpperInvariant()}, in upper or lower case");
+        }
+
+        return mode.Equals(WorkerModes[^1], StringComparison.OrdinalIgnoreCase);
     }
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>

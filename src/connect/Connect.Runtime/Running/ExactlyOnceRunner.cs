@@ -68,9 +68,9 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     /// <summary>Transactions need an idempotent producer, whatever a connector's settings say.</summary>
     private static ProducerOptions ForTransactions(TaskSetup setup, ProducerOptions options)
     {
-        var (ending, offsetTopic, partitioner) = (
-            ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings), ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings),
-            options.Partitioner);
+        var ending = ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings);
+        var offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings);
+        var partitioner = options.Partitioner;
         return options with
         {
             TransactionalId = setup.Parts.Fence!.IdOf(setup.Connector, setup.Index),
@@ -101,7 +101,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
                 if (again.Count > 0)
                 {
                     await (_transaction?.AbortAsync(Abandoned) ?? Task.CompletedTask);
-                    (_transaction, _open) = (null, []);
+                    _transaction = null;
+                    _open = [];
                     Memory.Shrink(Memory.Bytes);
                     _offsets.Clear();
                 }

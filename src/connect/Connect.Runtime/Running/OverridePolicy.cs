@@ -18,7 +18,11 @@ internal sealed class OverridePolicy
     private readonly string _name;
     private readonly HashSet<string>? _allowed;
 
-    private OverridePolicy(string name, HashSet<string>? allowed) => (_name, _allowed) = (name, allowed);
+    private OverridePolicy(string name, HashSet<string>? allowed)
+    {
+        _name = name;
+        _allowed = allowed;
+    }
 
     /// <exception cref="ConfigException">There is no such policy.</exception>
     public static OverridePolicy Of(IReadOnlyDictionary<string, string?> worker)

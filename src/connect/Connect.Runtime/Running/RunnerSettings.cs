@@ -69,7 +69,8 @@ internal static class RunnerSettings
         if (kind == PluginKind.Sink)
         {
             // As Kafka's worker does, report the problem on the setting that is set, and on both if both or neither are.
-            var (hasNames, hasPattern) = (settings.ListOf(Topics).Length > 0, !string.IsNullOrEmpty(settings.GetValueOrDefault(TopicPattern)));
+            var hasNames = settings.ListOf(Topics).Length > 0;
+            var hasPattern = !string.IsNullOrEmpty(settings.GetValueOrDefault(TopicPattern));
             string[] faulty = hasNames == hasPattern ? [Topics, TopicPattern] : [hasNames ? Topics : TopicPattern];
             checks.AddRange(faulty.Select(name => (name, (Action)(() => ReadTopics(settings)))));
             if (settings.GetValueOrDefault(DeadLetters.TopicName)?.Trim() is { Length: > 0 } dead)

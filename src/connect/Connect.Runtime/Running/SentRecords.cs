@@ -137,7 +137,8 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
         lock (_lock)
         {
             var taken = (_offsets, _alone);
-            (_offsets, _alone) = ([], []);
+            _offsets = [];
+            _alone = [];
             _wanted = _wanted.Task.IsCompleted ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : _wanted;
             return taken;
         }

@@ -61,7 +61,8 @@ internal sealed class SinkHistories(AdminClient admin)
         var found = await admin.DescribeForksAtLeadersAsync(changed, cancellation);
         foreach (var read in records.Where(record => changed.Contains(record.TopicPartition)).GroupBy(PartitionOf))
         {
-            var (partition, first) = (read.Key, read.First());
+            var partition = read.Key;
+            var first = read.First();
             if (!found.Values.TryGetValue(first.TopicPartition, out var forks))
             {
                 rewinds[partition] = found.Errors[first.TopicPartition] is { IsRetriable: false } error ? throw error : first.Offset;
@@ -96,12 +97,18 @@ internal sealed class SinkHistories(AdminClient admin)
         offsets.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToLogOffset(entry.Value));
 
     /// <exception cref="ConnectException">The sink would skip all records.</exception>
-    public long TargetOfSeek(SinkPartition partition, long offset) => this[partition].LacksForkOf(offset)
-        ? throw new ConnectException(
-            $"The sink has stored the offset {offset} for {partition.Topic}-{partition.Partition}. It is from after a forced cutover of a mirror, "
-            + $"which this topic does not know. Copy the topic's setting {TopicForks.Setting} from the cluster that made the cutover, "
-            + "or correct the stored offset.")
-        : this[partition].ToLogOffset(offset);
+    public long TargetOfSeek(SinkPartition partition, long offset)
+    {
+        if (this[partition].LacksForkOf(offset))
+        {
+            throw new ConnectException(
+                $"The sink has stored the offset {offset} for {partition.Topic}-{partition.Partition}. It is from after a forced cutover of a mirror, "
+                + $"which this topic does not know. Copy the topic's setting {TopicForks.Setting} from the cluster that made the cutover, "
+                + "or correct the stored offset.");
+        }
+
+        return this[partition].ToLogOffset(offset);
+    }
 
     private static SinkPartition PartitionOf(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
 }

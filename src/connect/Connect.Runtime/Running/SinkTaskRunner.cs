@@ -49,9 +49,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _config = connector.Config.Parse(Settings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
-        var (reading, writing) = (
-            ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings), ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings));
-        var (reader, writer) = (ClientOf(ClientSettings.ConsumerPrefix), ClientOf(ClientSettings.ProducerPrefix));
+        var reading = ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings);
+        var writing = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
+        var reader = ClientOf(ClientSettings.ConsumerPrefix);
+        var writer = ClientOf(ClientSettings.ProducerPrefix);
         var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.

@@ -19,7 +19,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     protected TaskRunner(TaskSetup setup, Connector connector)
     {
-        (Setup, Connector) = (setup, connector);
+        Setup = setup;
+        Connector = connector;
         Settings = setup.AllSettings;
         // Tasks start from their stored settings, even if their connector has failed. The connector shows the warning.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);

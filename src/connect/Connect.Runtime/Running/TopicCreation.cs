@@ -38,7 +38,8 @@ internal sealed class TopicCreation
         }
 
         // As in Kafka, the default group must have both settings, and the other groups inherit them.
-        var (partitions, replicas) = (Number(own, DefaultGroup, Partitions), Number(own, DefaultGroup, Replicas));
+        var partitions = Number(own, DefaultGroup, Partitions);
+        var replicas = Number(own, DefaultGroup, Replicas);
         if (partitions is null || replicas is null)
         {
             throw new ConfigException(

@@ -80,11 +80,15 @@ internal sealed class TransformChain : IDisposable
     public static string? PredicateOf(IReadOnlyDictionary<string, string?> settings, string transform)
     {
         var setting = $"{ConnectorSettings.Transforms}.{transform}.{PredicateName}";
-        var (asked, known) = (settings.GetValueOrDefault(setting), settings.ListOf(ConnectorSettings.Predicates));
-        return asked is null || known.Contains(asked)
-            ? asked
-            : throw new ConfigException(
+        var asked = settings.GetValueOrDefault(setting);
+        var known = settings.ListOf(ConnectorSettings.Predicates);
+        if (asked is not null && !known.Contains(asked))
+        {
+            throw new ConfigException(
                 setting, asked, $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", known)}");
+        }
+
+        return asked;
     }
 
     private static T Create<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> own, string prefix)

@@ -15,7 +15,8 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     public ConnectorOffsets(WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings)
     {
         _workers = parts.Offsets;
-        _own = TopicOf(parts, settings) is var topic && topic != parts.OffsetTopic
+        var topic = TopicOf(parts, settings);
+        _own = topic != parts.OffsetTopic
             ? new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"))
             : null;
     }

@@ -39,7 +39,8 @@ internal static class JavaMap
         Take(ref bytes, sizeof(float) + sizeof(int));
         Expect(ref bytes, SizeBlock);
         TakeInt(ref bytes);
-        var (entries, arrays) = (new List<(byte[]?, byte[]?)>(), new List<byte[]>());
+        var entries = new List<(byte[]?, byte[]?)>();
+        var arrays = new List<byte[]>();
         for (var left = TakeInt(ref bytes); left > 0; left--)
         {
             entries.Add((TakeArray(ref bytes, arrays), TakeArray(ref bytes, arrays)));
@@ -125,7 +126,12 @@ internal static class JavaMap
 
     private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> bytes, int count)
     {
-        var taken = (uint)count <= bytes.Length ? bytes[..count] : throw Foreign();
+        if ((uint)count > bytes.Length)
+        {
+            throw Foreign();
+        }
+
+        var taken = bytes[..count];
         bytes = bytes[count..];
         return taken;
     }

@@ -38,11 +38,14 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             var pair = part.Split(':', StringSplitOptions.TrimEntries);
             if (pair.Length == 1)
             {
-                _whole = _whole is null
-                    ? TypeOf(part)
-                    : throw new ConfigException(
+                if (_whole is not null)
+                {
+                    throw new ConfigException(
                         Spec, part,
                         "A type without a field casts the whole value, so it has to be the only entry");
+                }
+
+                _whole = TypeOf(part);
             }
             else
             {
@@ -60,7 +63,8 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (data is null)
         {
             return record;
@@ -83,7 +87,8 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         }
 
         var casted = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
-        var (from, result) = (AsStruct(data, Purpose), new Struct(casted));
+        var from = AsStruct(data, Purpose);
+        var result = new Struct(casted);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;
@@ -113,11 +118,17 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         ? WideTime.Of(schema, value)?.ToString(value is int ? "" : $"'T'{JavaText.TimeFormat}") ?? "24:00:00.000Z"
         : ValueCaster.To(type, value);
 
-    private static SchemaType TypeOf(string text) => Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) && Targets.Contains(type)
-        ? type
-        : throw new ConfigException(
-            Spec, text.Trim(),
-            $"The types to cast to are {string.Join(", ", Targets.Select(target => target.ToString().ToLowerInvariant()))}");
+    private static SchemaType TypeOf(string text)
+    {
+        if (!Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) || !Targets.Contains(type))
+        {
+            throw new ConfigException(
+                Spec, text.Trim(),
+                $"The types to cast to are {string.Join(", ", Targets.Select(target => target.ToString().ToLowerInvariant()))}");
+        }
+
+        return type;
+    }
 
     /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
     private static Schema Renamed(Schema old, Schema schema) =>

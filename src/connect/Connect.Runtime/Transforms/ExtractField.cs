@@ -35,7 +35,8 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (schema is null)
         {
             foreach (var step in _path)

@@ -107,7 +107,8 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         }
 
         var envelope = AsStruct(record.Value, Purpose);
-        var (after, before) = (envelope["after"] as Struct, envelope["before"] as Struct);
+        var after = envelope["after"] as Struct;
+        var before = envelope["before"] as Struct;
         if (after is null && (before is null || _deletes == DeletedRows.Drop))
         {
             // Drop the deleted row, or the event of a truncated table, which has no row at all.

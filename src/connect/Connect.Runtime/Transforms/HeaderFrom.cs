@@ -48,7 +48,8 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (schema is null)
         {
             var map = AsMap(data, Purpose);

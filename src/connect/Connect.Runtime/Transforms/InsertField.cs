@@ -65,7 +65,8 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (data is null)
         {
             return record;

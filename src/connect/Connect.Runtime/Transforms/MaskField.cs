@@ -36,7 +36,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (data is null)
         {
             return record;
@@ -53,10 +54,12 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var (from, result) = (AsStruct(data, Purpose), new Struct(schema));
+        var from = AsStruct(data, Purpose);
+        var result = new Struct(schema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            var ((name, type), value) = (schema.Fields[i], ValueOf(from, i));
+            var (name, type) = schema.Fields[i];
+            var value = ValueOf(from, i);
             result[name] = !_fields.Contains(name) ? value
                 : LogicalTypes.IsWide(type, value) ? LogicalValues.ToLogical(type, value is int ? (object)0 : 0L)
                 : Mask(name, value);
@@ -110,8 +113,15 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
         };
     }
 
-    private static BigDecimal Number(string text) =>
-        BigDecimal.TryParse(text, out var number) ? number : throw new DataException($"The field is a number, and the replacement {text} is none.");
+    private static BigDecimal Number(string text)
+    {
+        if (!BigDecimal.TryParse(text, out var number))
+        {
+            throw new DataException($"The field is a number, and the replacement {text} is none.");
+        }
+
+        return number;
+    }
 }
 
 /// <summary>For keys.</summary>

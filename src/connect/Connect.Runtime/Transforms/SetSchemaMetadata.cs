@@ -30,11 +30,17 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (schema is null)
         {
-            return data is null ? record : throw new DataException(
-                "The data has no schema whose name or version could be set. Use a converter that reads schemas.");
+            if (data is not null)
+            {
+                throw new DataException(
+                    "The data has no schema whose name or version could be set. Use a converter that reads schemas.");
+            }
+
+            return record;
         }
 
         var renamed = Derive(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });

@@ -14,7 +14,8 @@ internal sealed class TimeFormat
     {
         try
         {
-            (_format, _pattern) = (format, new DatePattern(format, DateDialect.SimpleDateFormat));
+            _format = format;
+            _pattern = new DatePattern(format, DateDialect.SimpleDateFormat);
         }
         catch (FormatException e)
         {
@@ -25,7 +26,13 @@ internal sealed class TimeFormat
     public string Format(DateTime utc) => _pattern.Format(new DateTimeOffset(utc.Ticks, TimeSpan.Zero));
 
     /// <exception cref="DataException">The text does not match the format.</exception>
-    public DateTime Parse(string text) => _pattern.TryReadSimple(text, out var utc)
-        ? utc
-        : throw new DataException($"'{text}' is not a time in the format {_format}.");
+    public DateTime Parse(string text)
+    {
+        if (!_pattern.TryReadSimple(text, out var utc))
+        {
+            throw new DataException($"'{text}' is not a time in the format {_format}.");
+        }
+
+        return utc;
+    }
 }

@@ -66,7 +66,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var (schema, data) = (SchemaOf(record), DataOf(record));
+        var schema = SchemaOf(record);
+        var data = DataOf(record);
         if (schema is null && data is null)
         {
             return record;
@@ -93,7 +94,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             return With(record, changed, null);
         }
 
-        var (from, result) = (AsStruct(data, Purpose), new Struct(changed));
+        var from = AsStruct(data, Purpose);
+        var result = new Struct(changed);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;

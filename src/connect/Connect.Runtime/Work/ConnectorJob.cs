@@ -23,7 +23,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     /// <exception cref="ConfigException">There is no such connector, or a setting is missing or wrong.</exception>
     public ConnectorJob(ConnectorConfig config, WorkerDependencies parts, ConnectStore store)
     {
-        (_config, _parts, _store) = (config, parts, store);
+        _config = config;
+        _parts = parts;
+        _store = store;
         var job = new JobId(config.Name, null);
         parts.Secrets.Set(job, new ConnectorSecrets(config.Settings, parts).CreateRedactor());
         _settings = parts.Resolve(config.Settings);

@@ -25,7 +25,11 @@ internal sealed partial class JobActor : ReceiveActor
 
     public JobActor(JobId id, StatusPublisher publisher, FailureTracker failures, JobDrops drops, ConnectOptions options, ILogger logger)
     {
-        (_id, _publisher, _problems, _drops, _options) = (id, publisher, failures, drops, options);
+        _id = id;
+        _publisher = publisher;
+        _problems = failures;
+        _drops = drops;
+        _options = options;
         _logger = new RedactingLogger(logger, text => publisher.Secrets.Of(id).Hide(text));
         Receive<JobSpec>(order =>
         {
@@ -135,7 +139,8 @@ internal sealed partial class JobActor : ReceiveActor
             return;
         }
 
-        var (run, self) = (new Run(), Self);
+        var run = new Run();
+        var self = Self;
         _run = run;
         ConnectMetrics.CountStartAttempt(_id);
         _ = RunAsync(order, run, self);

@@ -17,7 +17,9 @@ internal sealed class JobDrops : IDisposable
 
     public JobDrops(StatusPublisher publisher, ConnectStore store, TimeProvider time)
     {
-        (_publisher, _store, _time) = (publisher, store, time);
+        _publisher = publisher;
+        _store = store;
+        _time = time;
         _timer = time.CreateTimer(_ => PublishAll(), null, Interval, Interval);
     }
 

@@ -21,7 +21,8 @@ internal sealed class RateMeter(TimeProvider time)
     /// <returns>Null until enough time has passed.</returns>
     public double? Sample()
     {
-        var (now, total) = (time.GetTimestamp(), Interlocked.Read(ref _total));
+        var now = time.GetTimestamp();
+        var total = Interlocked.Read(ref _total);
         _samples.Enqueue((now, total));
         while (_samples.Count > 2 && time.GetElapsedTime(_samples.Peek().At, now) > Window)
         {

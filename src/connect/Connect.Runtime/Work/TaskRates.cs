@@ -16,7 +16,9 @@ internal sealed class TaskRates : IDisposable
 
     public TaskRates(StatusPublisher publisher, ConnectStore store, TimeProvider time)
     {
-        (_publisher, _store, _time) = (publisher, store, time);
+        _publisher = publisher;
+        _store = store;
+        _time = time;
         _timer = time.CreateTimer(_ => Publish(), null, Interval, Interval);
     }
 

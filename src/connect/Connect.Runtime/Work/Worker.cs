@@ -46,7 +46,10 @@ internal sealed partial class Worker : IAsyncDisposable
         MilenaClient client, ISchemaRegistry? schemas, ActorSystem system, string address, ConnectOptions options, ILoggerFactory logs,
         TimeProvider time)
     {
-        (_client, _system, _options, _logger) = (client, system, options, logs.CreateLogger("Milena.Connect"));
+        _client = client;
+        _system = system;
+        _options = options;
+        _logger = logs.CreateLogger("Milena.Connect");
         _ = ExactlyOnce.IsEnabled(options.Settings);
         var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
         Store = new ConnectStore(client, options, _logger);
@@ -220,7 +223,8 @@ internal sealed partial class Worker : IAsyncDisposable
     /// <summary>Asks an actor that may have ended with its system, as on a node that the others have downed.</summary>
     private async Task RequestAsync(IActorRef actor, object request)
     {
-        var (asked, ended) = (actor.Ask<Done>(request), _system.WhenTerminated);
+        var asked = actor.Ask<Done>(request);
+        var ended = _system.WhenTerminated;
         if (await Task.WhenAny(asked, ended) == asked)
         {
             await asked;

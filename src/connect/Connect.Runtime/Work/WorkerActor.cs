@@ -23,7 +23,11 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     public WorkerActor(ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
     {
-        (_store, _parts, _publisher, _options, _slotCount) = (store, parts, publisher, options, slotCount);
+        _store = store;
+        _parts = parts;
+        _publisher = publisher;
+        _options = options;
+        _slotCount = slotCount;
         _secrets = new SecretsWatcher(parts.Resolve);
         _looking = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(
             options.SecretCheckInterval, options.SecretCheckInterval, Self, new CheckSecrets(), Self);
@@ -120,7 +124,8 @@ internal sealed partial class WorkerActor : ReceiveActor
 
             for (var index = 0; index < connector.Tasks.Length; index++)
             {
-                var (task, settings) = (new JobId(connector.Name, index), connector.Tasks[index]);
+                var task = new JobId(connector.Name, index);
+                var settings = connector.Tasks[index];
                 if (IsMine(task))
                 {
                     yield return new JobSpec(task, connector.TasksVersion, isPaused, () => CreateTask(task, connector, settings));

@@ -192,9 +192,12 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             }
         }
 
-        return known.Count == 0
-            ? throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.")
-            : new Row(record, name, known.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(known, record.ValueSchema));
+        if (known.Count == 0)
+        {
+            throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.");
+        }
+
+        return new Row(record, name, known.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(known, record.ValueSchema));
     }
 
     private void ReportWithoutColumn(string table, string field)

@@ -45,7 +45,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         _catalog = new IndexCatalog(_server, _targets, config, context.ReportStatus);
         _factory = new OperationFactory(config, _targets.AreStreams);
         _batchSize = config.GetInt(SinkKeys.BatchSize);
-        _batchBytes = config.GetLong(SinkKeys.BulkBytes) is var bytes and >= 0 ? bytes : long.MaxValue;
+        var bytes = config.GetLong(SinkKeys.BulkBytes);
+        _batchBytes = bytes >= 0 ? bytes : long.MaxValue;
         // Send upserts one request at a time, because they have no versions that would keep them in order.
         _maxRequests = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase)
             ? 1
@@ -178,7 +179,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     private void Send()
     {
         var operations = _waiting;
-        (_waiting, _waitingBytes) = ([], 0);
+        _waiting = [];
+        _waitingBytes = 0;
         var request = _sender.SendAsync(operations, _ending.Token);
         _requests.Add(request);
         _sizes.Add(request, operations.Count);

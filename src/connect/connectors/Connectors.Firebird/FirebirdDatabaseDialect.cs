@@ -68,14 +68,18 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     {
         if (!url.Address.StartsWith('/') && url.Address.Split(':', 2) is [var server, var path])
         {
-            url = server.ToLowerInvariant() is "embedded" or "native" or "local"
-                ? throw new ConfigException("Firebird is reached over TCP: jdbc:firebirdsql://host:3050/database.")
-                : new DatabaseUrl($"//{server.Replace('/', ':')}/{path}");
+            if (server.ToLowerInvariant() is "embedded" or "native" or "local")
+            {
+                throw new ConfigException("Firebird is reached over TCP: jdbc:firebirdsql://host:3050/database.");
+            }
+
+            url = new DatabaseUrl($"//{server.Replace('/', ':')}/{path}");
         }
 
         var builder = (FbConnectionStringBuilder)connection;
         (builder.DataSource, var port, builder.Database) = url.ToServer();
-        (builder.Port, builder.Charset) = (port ?? builder.Port, "UTF8");
+        builder.Port = port ?? builder.Port;
+        builder.Charset = "UTF8";
     }
 
     public override bool TrySetProperty(DbConnectionStringBuilder connection, string name, string value)

@@ -30,7 +30,12 @@ internal sealed partial record Kcql(string Target, string Source)
             statements.Add(new Kcql(Unquote(match.Groups["target"].Value), Unquote(match.Groups["source"].Value)));
         }
 
-        return statements.Count > 0 ? statements : throw new ConfigException(MqttConfig.Kcql, text, $"A statement looks like {Shape}");
+        if (statements.Count <= 0)
+        {
+            throw new ConfigException(MqttConfig.Kcql, text, $"A statement looks like {Shape}");
+        }
+
+        return statements;
     }
 
     private static string Unquote(string name) => name[0] is '`' or '\'' or '"' ? name[1..^1] : name;

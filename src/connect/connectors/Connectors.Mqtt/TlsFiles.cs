@@ -56,7 +56,12 @@ internal static class TlsFiles
             roots = X509CertificateLoader.LoadPkcs12CollectionFromFile(path, password);
         }
 
-        return roots.Count > 0 ? roots : throw new CryptographicException("The file has no certificate.");
+        if (roots.Count <= 0)
+        {
+            throw new CryptographicException("The file has no certificate.");
+        }
+
+        return roots;
     }
 
     private static X509Certificate2 ReadOwn(string path, ConfigValues config)
@@ -66,7 +71,8 @@ internal static class TlsFiles
             return X509CertificateLoader.LoadPkcs12FromFile(path, config.Find(MqttConfig.KeyStoreSecret));
         }
 
-        var (chain, key) = (TextFile.ReadPem(path), TextFile.ReadPem(config.Find(MqttConfig.KeyFile) ?? path));
+        var chain = TextFile.ReadPem(path);
+        var key = TextFile.ReadPem(config.Find(MqttConfig.KeyFile) ?? path);
         using var certificate = config.Find(MqttConfig.KeySecret) is { Length: > 0 } password
             ? X509Certificate2.CreateFromEncryptedPem(chain, key, password)
             : X509Certificate2.CreateFromPem(chain, key);
@@ -77,11 +83,14 @@ internal static class TlsFiles
     private static bool IsPem(string path)
     {
         var bytes = File.ReadAllBytes(path);
-        return bytes.AsSpan().StartsWith(JavaKeyStore)
-            ? throw new CryptographicException(
+        if (bytes.AsSpan().StartsWith(JavaKeyStore))
+        {
+            throw new CryptographicException(
                 "This is a key store in Java's own format (JKS). Convert it: "
-                + "keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype pkcs12")
-            : TextFile.DecodePem(bytes).Contains(PemBegin, StringComparison.Ordinal);
+                + "keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype pkcs12");
+        }
+
+        return TextFile.DecodePem(bytes).Contains(PemBegin, StringComparison.Ordinal);
     }
 
     private static bool IsTrusted(MqttClientCertificateValidationEventArgs server, X509Certificate2Collection? roots)

@@ -18,7 +18,8 @@ public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig
     {
         public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
-            var (settings, server) = (new MySqlSettings(config, connector), new Server(config));
+            var settings = new MySqlSettings(config, connector);
+            var server = new Server(config);
             return StartAsync(
                 context, settings, offset => new ChangeSource(server, settings, context, Progress, offset is null ? null : Position.Read(offset)),
                 cancellation);

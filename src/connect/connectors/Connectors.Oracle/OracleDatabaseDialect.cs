@@ -90,7 +90,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     public override void SetAddress(DbConnectionStringBuilder connection, DatabaseUrl url)
     {
-        var (oracle, thin) = ((OracleConnectionStringBuilder)connection, ThinUrl.Parse(url.Address));
+        var oracle = (OracleConnectionStringBuilder)connection;
+        var thin = ThinUrl.Parse(url.Address);
         oracle.DataSource = thin.DataSource;
         base.Complete(oracle, thin.User, thin.Password);
     }
@@ -152,7 +153,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     public override void PrepareReading(DbCommand command)
     {
         var oracle = (OracleCommand)command;
-        (oracle.InitialLONGFetchSize, oracle.InitialLOBFetchSize) = (-1, -1);
+        oracle.InitialLONGFetchSize = -1;
+        oracle.InitialLOBFetchSize = -1;
     }
 
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
@@ -227,8 +229,11 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         }
 
         var pairs = digits.Chunk(2).Select(pair => pair is ['0', '0'] ? ' ' : 'x');
-        return string.Concat(pairs).Trim().Length <= 20 && fraction.Length <= 130 && parts[0].Length <= 126
-            ? number.ToString()
-            : throw new DataException("Oracle has no number with so many digits.");
+        if (string.Concat(pairs).Trim().Length > 20 || fraction.Length > 130 || parts[0].Length > 126)
+        {
+            throw new DataException("Oracle has no number with so many digits.");
+        }
+
+        return number.ToString();
     }
 }

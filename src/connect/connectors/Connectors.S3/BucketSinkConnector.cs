@@ -19,7 +19,11 @@ public abstract class BucketSinkConnector : SinkConnector
     private readonly StoreKind _kind;
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
-    private protected BucketSinkConnector(StoreKind kind) => (_kind, Config) = (kind, SinkConfig.Definition(kind));
+    private protected BucketSinkConnector(StoreKind kind)
+    {
+        _kind = kind;
+        Config = SinkConfig.Definition(kind);
+    }
 
     public override ConfigDefinition Config { get; }
 

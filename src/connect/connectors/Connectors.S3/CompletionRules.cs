@@ -12,7 +12,8 @@ internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan 
 
     public static CompletionRules From(ConfigValues config)
     {
-        var (interval, objects) = (config.GetLong(SinkConfig.RotateInterval), config.GetInt(SinkConfig.MaxOpenFiles));
+        var interval = config.GetLong(SinkConfig.RotateInterval);
+        var objects = config.GetInt(SinkConfig.MaxOpenFiles);
         return new CompletionRules(
             config.GetInt(SinkConfig.FlushSize),
             PeriodOf(interval),

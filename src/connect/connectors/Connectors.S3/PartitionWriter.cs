@@ -202,7 +202,10 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
         }
 
         Dispose();
-        (_isCompleting, _mayBeLeft, _count, _lastFolder) = (false, false, 0, null);
+        _isCompleting = false;
+        _mayBeLeft = false;
+        _count = 0;
+        _lastFolder = null;
         _endsAtFork = false;
         parts.Context.RequestCommit();
     }

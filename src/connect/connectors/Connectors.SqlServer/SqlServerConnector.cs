@@ -18,9 +18,12 @@ public sealed class SqlServerConnector : ChangeConnector
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
     {
         var databases = Started.GetList(SqlServerConfig.Databases);
-        return databases.Count > max
-            ? throw new ConfigException($"Each database has a task of its own, so tasks.max must be at least {databases.Count}.")
-            : new([.. databases.Select(name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name })]);
+        if (databases.Count > max)
+        {
+            throw new ConfigException($"Each database has a task of its own, so tasks.max must be at least {databases.Count}.");
+        }
+
+        return new([.. databases.Select(name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name })]);
     }
 
     public override IEnumerable<string> OtherKeys => SqlServerConfig.OtherKeys;

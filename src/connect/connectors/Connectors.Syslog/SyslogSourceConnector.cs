@@ -107,7 +107,8 @@ public sealed class SyslogSourceConnector : SourceConnector
             return null;
         }
 
-        var (chain, key) = (config.Find(Chain), config.Find(Key));
+        var chain = config.Find(Chain);
+        var key = config.Find(Key);
         if (chain is null || key is null)
         {
             throw new ConfigException($"{Protocol}=TCPSSL needs {Chain} and {Key}.");
@@ -115,7 +116,8 @@ public sealed class SyslogSourceConnector : SourceConnector
 
         try
         {
-            var (chainPem, keyPem) = (TextFile.ReadPem(chain), TextFile.ReadPem(key));
+            var chainPem = TextFile.ReadPem(chain);
+            var keyPem = TextFile.ReadPem(key);
             using var own = config.Find(KeySecret) is { } password && !string.IsNullOrWhiteSpace(password)
                 ? X509Certificate2.CreateFromEncryptedPem(chainPem, keyPem, password)
                 : X509Certificate2.CreateFromPem(chainPem, keyPem);

@@ -20,7 +20,8 @@ internal sealed class SyslogSourceTask : SourceTask
 
     public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var (protocol, port) = (config.GetString(SyslogSourceConnector.Protocol).ToUpperInvariant(), config.GetInt(SyslogSourceConnector.Port));
+        var protocol = config.GetString(SyslogSourceConnector.Protocol).ToUpperInvariant();
+        var port = config.GetInt(SyslogSourceConnector.Port);
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
         _topic = SyslogSourceConnector.TopicOf(config);
         _parser = new SyslogParser(

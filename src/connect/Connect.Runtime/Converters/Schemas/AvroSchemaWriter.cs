@@ -174,6 +174,11 @@ internal abstract class AvroSchemaWriter
             return true;
         }
 
-        return _named[name].Equals(bare) ? false : throw new DataException($"Two different types have the name {name}.");
+        if (!_named[name].Equals(bare))
+        {
+            throw new DataException($"Two different types have the name {name}.");
+        }
+
+        return false;
     }
 }

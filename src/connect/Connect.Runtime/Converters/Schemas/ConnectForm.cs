@@ -91,7 +91,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
-        var (row, wanted) = ((Struct)value, type.Fields[position]);
+        var row = (Struct)value;
+        var wanted = type.Fields[position];
         var fields = row.Schema.Fields;
         // Most structs are written with the schema that was made from their own, which spares a search by name for each field.
         var index = position < fields.Count && fields[position].Name == wanted.Name ? position : row.Schema.IndexOf(wanted.Name);
@@ -102,7 +103,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     public override bool TryGetChoice(DataType type, object value, out string? name, out object? chosen)
     {
-        (name, chosen) = (null, null);
+        name = null;
+        chosen = null;
         if (value is not Struct { Schema.Name: AvroNames.Union } choice)
         {
             return false;

@@ -121,9 +121,15 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         return number => string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.Write(parameters)};\n");
     }
 
-    private static Schema Single(string field, Schema schema) => schema.Type is SchemaType.Array or SchemaType.Map
-        ? throw new DataException($"The field '{field}' holds lists or maps within others, which Protobuf does not have.")
-        : schema with { IsOptional = false };
+    private static Schema Single(string field, Schema schema)
+    {
+        if (schema.Type is SchemaType.Array or SchemaType.Map)
+        {
+            throw new DataException($"The field '{field}' holds lists or maps within others, which Protobuf does not have.");
+        }
+
+        return schema with { IsOptional = false };
+    }
 
     private string TypeOf(string field, Schema schema, List<(string, string)> parameters)
     {

@@ -29,8 +29,10 @@ internal sealed class RegistrySettings
         _isKey = isKey;
         var strategy = config.GetString(isKey ? KeyStrategy : ValueStrategy);
         _strategy = strategy[(strategy.LastIndexOf('.') + 1)..];
-        (AutoRegister, UseLatest, Normalize, CacheSize) =
-            (config.GetBoolean(AutoRegisterName), config.GetBoolean(UseLatestName), config.GetBoolean(NormalizeName), config.GetInt(CacheName));
+        AutoRegister = config.GetBoolean(AutoRegisterName);
+        UseLatest = config.GetBoolean(UseLatestName);
+        Normalize = config.GetBoolean(NormalizeName);
+        CacheSize = config.GetInt(CacheName);
         if (config.Find(Url) is { Length: > 0 } urls)
         {
             try

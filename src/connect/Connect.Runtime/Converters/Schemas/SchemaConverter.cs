@@ -220,9 +220,15 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             name is [not (>= '0' and <= '9'), ..] && name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
     }
 
-    private RegisteredSchema Checked(RegisteredSchema registered) => registered.Schema.Format == Format
-        ? registered
-        : throw new DataException($"The schema {registered.Id} is one of {registered.Schema.Format}, and {Name} needs one of {Format}.");
+    private RegisteredSchema Checked(RegisteredSchema registered)
+    {
+        if (registered.Schema.Format != Format)
+        {
+            throw new DataException($"The schema {registered.Id} is one of {registered.Schema.Format}, and {Name} needs one of {Format}.");
+        }
+
+        return registered;
+    }
 
     /// <summary>How values with one schema are written to one topic.</summary>
     private sealed record Target(string Subject, int Id, byte[] Frame, WriteData Write, DataRules? Rules);

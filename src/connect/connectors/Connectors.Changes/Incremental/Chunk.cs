@@ -46,7 +46,8 @@ internal sealed class Chunk
             return;
         }
 
-        var (old, current) = (IndexOf(table, before), IndexOf(table, after));
+        var old = IndexOf(table, before);
+        var current = IndexOf(table, after);
         if (old >= 0 && old != current)
         {
             _rows[old] = null;

@@ -35,7 +35,9 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     public IReadOnlyList<SourceRecord> Update(
         CapturedTable table, string?[]? old, string?[]? whole, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset)
     {
-        var (before, row, key) = (whole is null ? null : table.RowOf(whole), table.RowOf(values), table.KeyOf(values));
+        var before = whole is null ? null : table.RowOf(whole);
+        var row = table.RowOf(values);
+        var key = table.KeyOf(values);
         if (old is null || key is null || table.KeyOf(old) is not { } oldKey || oldKey.Equals(key))
         {
             return Write(table, "u", key, before, row, source, offset);

@@ -45,7 +45,9 @@ internal sealed class CapturedTable
     public CapturedTable(
         ChangeSettings settings, Schema source, string schema, string name, IEnumerable<CapturedColumn> columns, IReadOnlyList<CapturedColumn> keys)
     {
-        (SchemaName, Name, Topic) = (schema, name, settings.TopicOf(schema, name));
+        SchemaName = schema;
+        Name = name;
+        Topic = settings.TopicOf(schema, name);
         _keys = WithFields(settings, keys);
         _columns = WithFields(
             settings,
@@ -105,11 +107,14 @@ internal sealed class CapturedTable
     private List<(string Field, CapturedColumn Column)> WithFields(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {
         var all = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
-        return all.GroupBy(entry => entry.Field, entry => entry.Column.Name).FirstOrDefault(field => field.Count() > 1) is { } shared
-            ? throw new ConnectException(
+        if (all.GroupBy(entry => entry.Field, entry => entry.Column.Name).FirstOrDefault(field => field.Count() > 1) is { } shared)
+        {
+            throw new ConnectException(
                 $"The columns '{string.Join("' and '", shared)}' of {SchemaName}.{Name} would share the field {shared.Key}. "
-                + $"Rename one, leave it out with {ChangeConfig.ColumnExclude}, or remove {ChangeConfig.FieldNames}.")
-            : all;
+                + $"Rename one, leave it out with {ChangeConfig.ColumnExclude}, or remove {ChangeConfig.FieldNames}.");
+        }
+
+        return all;
     }
 
     private object? ValueOf(CapturedColumn column, string? text)

@@ -50,10 +50,15 @@ internal abstract class CommonTypes(ChangeSettings settings)
         return new ColumnType(schema, text => ReadDecimal(clean(text)).WithScale(scale), new BigDecimal(0, scale));
     }
 
-    protected static BigDecimal ReadDecimal(string text) =>
-        BigDecimal.TryParse(text, out var value)
-            ? value
-            : throw new DataException($"{text} is no number with digits: {ChangeConfig.Decimals}=double or string can write it.");
+    protected static BigDecimal ReadDecimal(string text)
+    {
+        if (!BigDecimal.TryParse(text, out var value))
+        {
+            throw new DataException($"{text} is no number with digits: {ChangeConfig.Decimals}=double or string can write it.");
+        }
+
+        return value;
+    }
 
     /// <param name="placeholder">Stands for a value that the server has not sent; null if it sends all.</param>
     protected ColumnType Binary(Func<string, byte[]> read, byte[]? placeholder = null)

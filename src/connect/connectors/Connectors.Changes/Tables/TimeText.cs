@@ -10,8 +10,15 @@ internal static class TimeText
     public const long MicrosPerDay = 86_400_000_000;
 
     /// <summary>A date or a timestamp. The session gives those with a time zone in UTC.</summary>
-    public static WideTime Read(string text) =>
-        WideTime.TryParse(text, out var time, out _) ? time : throw new DataException($"'{text}' is no time.");
+    public static WideTime Read(string text)
+    {
+        if (!WideTime.TryParse(text, out var time, out _))
+        {
+            throw new DataException($"'{text}' is no time.");
+        }
+
+        return time;
+    }
 
     /// <summary>Microseconds since 1970. Debezium gives infinite times the same numbers in every unit.</summary>
     public static long Microseconds(string text) => Read(text) switch
@@ -50,9 +57,15 @@ internal static class TimeText
     /// <summary>Formats a timestamp as ISO 8601 in UTC: <c>2020-01-31T23:59:59.5Z</c>.</summary>
     public static string ZonedTimestamp(string text) => Read(text).ToString("'T'HH:mm:ss.FFFFFFF'Z'");
 
-    private static long ToInt64(Int128 count, string unit, string text) => count == (long)count
-        ? (long)count
-        : throw new DataException($"{text} has more {unit} than an int64 holds: {ChangeConfig.Times}=connect or isostring can write it.");
+    private static long ToInt64(Int128 count, string unit, string text)
+    {
+        if (count != (long)count)
+        {
+            throw new DataException($"{text} has more {unit} than an int64 holds: {ChangeConfig.Times}=connect or isostring can write it.");
+        }
+
+        return (long)count;
+    }
 
     private static int Number(string text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 }

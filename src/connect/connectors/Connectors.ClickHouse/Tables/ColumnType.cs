@@ -40,7 +40,9 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
     private static List<string> Divide(string text)
     {
         var parts = new List<string>();
-        var (depth, from, isQuoted) = (0, 0, false);
+        var depth = 0;
+        var from = 0;
+        var isQuoted = false;
         for (var i = 0; i < text.Length; i++)
         {
             switch (text[i])

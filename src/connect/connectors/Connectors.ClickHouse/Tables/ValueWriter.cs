@@ -140,7 +140,8 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
     private void WriteTuple(Utf8JsonWriter json, string column, ColumnType type, Schema? schema, object value)
     {
         var isObject = namesElements && type.Parts[0].Name is not null;
-        var (list, fields) = (value as IReadOnlyList<object?>, FieldsOf(value)?.ToDictionary());
+        var list = value as IReadOnlyList<object?>;
+        var fields = FieldsOf(value)?.ToDictionary();
         if (list is null ? fields is null : list.Count != type.Parts.Count)
         {
             throw Mismatch(value);

@@ -32,8 +32,11 @@ internal sealed class Targets
     /// <summary>Targets data streams that are named by this prefix and the topic.</summary>
     public Targets(string streamPrefix)
     {
-        (_existing, _streamPrefix, _streamNamespace) = (new Dictionary<string, string>(), streamPrefix, SinkKeys.TopicVariable);
-        (AreMade, AreStreams) = (true, true);
+        _existing = new Dictionary<string, string>();
+        _streamPrefix = streamPrefix;
+        _streamNamespace = SinkKeys.TopicVariable;
+        AreMade = true;
+        AreStreams = true;
     }
 
     /// <summary>Whether this connector creates missing targets.</summary>

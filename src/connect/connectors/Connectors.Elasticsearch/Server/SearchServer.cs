@@ -37,7 +37,8 @@ internal sealed class SearchServer : IDisposable
         _urls = [.. config.GetList(SinkKeys.Urls).Select(url => SinkKeys.AddressOf(url)!)];
         _current = Random.Shared.Next(_urls.Length);
         _compresses = config.GetBoolean(SinkKeys.Compression);
-        (_retries, _backoff) = (config.GetInt(SinkKeys.Retries), config.GetMs(SinkKeys.Backoff));
+        _retries = config.GetInt(SinkKeys.Retries);
+        _backoff = config.GetMs(SinkKeys.Backoff);
         var handler = new SocketsHttpHandler
         {
             ConnectTimeout = OrForever(config.GetInt(SinkKeys.ConnectTimeout), 0),

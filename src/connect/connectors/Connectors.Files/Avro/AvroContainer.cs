@@ -30,7 +30,8 @@ internal sealed class AvroContainer
     /// <exception cref="DataException">The file is no such container, or its codec is not supported.</exception>
     public AvroContainer(string file, Stream content)
     {
-        (_file, _content) = (file, content);
+        _file = file;
+        _content = content;
         if (!ReadBytes(4).AsSpan().SequenceEqual("Obj\u0001"u8))
         {
             throw new DataException($"{file} is not an Avro container file: it does not begin with \"Obj\".");
@@ -43,7 +44,8 @@ internal sealed class AvroContainer
             _ = entries < 0 ? ReadLong() : 0;
             for (; entries != 0; entries -= Math.Sign(entries))
             {
-                var (name, value) = (ReadText(), ReadText());
+                var name = ReadText();
+                var value = ReadText();
                 schema = name == "avro.schema" ? value : schema;
                 _codec = name == "avro.codec" ? value : _codec;
             }
@@ -70,7 +72,8 @@ internal sealed class AvroContainer
             return null;
         }
 
-        var (count, packed) = (ReadLong(first), ReadBytes(ReadLong()));
+        var count = ReadLong(first);
+        var packed = ReadBytes(ReadLong());
         return count is >= 0 and <= MaxBlockLength && ReadBytes(MarkerBytes).AsSpan().SequenceEqual(_marker)
             ? ((int)count, packed)
             : throw Damaged("a block has a wrong count or marker");
@@ -102,10 +105,18 @@ internal sealed class AvroContainer
     private static byte[] UnpackSnappy(ReadOnlySpan<byte> packed)
     {
         var compressed = packed[..Math.Max(0, packed.Length - sizeof(uint))];
-        var data = (uint)Snappy.GetUncompressedLength(compressed) <= MaxBlockLength ? Snappy.DecompressToArray(compressed) : throw TooLong();
-        return Crc32.HashToUInt32(data) == BinaryPrimitives.ReadUInt32BigEndian(packed[compressed.Length..])
-            ? data
-            : throw new InvalidDataException("The checksum is wrong.");
+        if ((uint)Snappy.GetUncompressedLength(compressed) > MaxBlockLength)
+        {
+            throw TooLong();
+        }
+
+        var data = Snappy.DecompressToArray(compressed);
+        if (Crc32.HashToUInt32(data) != BinaryPrimitives.ReadUInt32BigEndian(packed[compressed.Length..]))
+        {
+            throw new InvalidDataException("The checksum is wrong.");
+        }
+
+        return data;
     }
 
     private static ReadOnlyMemory<byte> ReadAll(Stream unpacking)
@@ -130,7 +141,12 @@ internal sealed class AvroContainer
         var bytes = length is >= 0 and <= MaxBlockLength
             ? new byte[length]
             : throw Damaged($"a block has the length {length}, and at most {MaxBlockLength} bytes are supported");
-        return _content.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) == length ? bytes : throw CutOff();
+        if (_content.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) != length)
+        {
+            throw CutOff();
+        }
+
+        return bytes;
     }
 
     private long ReadLong() => ReadLong(_content.ReadByte());

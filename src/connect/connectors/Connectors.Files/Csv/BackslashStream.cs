@@ -49,7 +49,8 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : F
     private bool Fill()
     {
         _input.AsSpan(_start, _end - _start).CopyTo(_input);
-        (_end, _start) = (_end - _start, 0);
+        _end = _end - _start;
+        _start = 0;
         var read = Inner.Read(_input.AsSpan(_end));
         _end += read;
         return read > 0;

@@ -28,7 +28,8 @@ internal sealed class CellReader(DateNotations dates)
     /// <exception cref="DataException">No cell can have a value of this type.</exception>
     public TryRead Of(Field field, CellType type)
     {
-        var (schema, sign) = (field.Schema, type.Point);
+        var schema = field.Schema;
+        var sign = type.Point;
         return (schema.Name, schema.Type) switch
         {
             (LogicalTypes.Date, _) => (ReadOnlySpan<byte> cell, out object? value) =>

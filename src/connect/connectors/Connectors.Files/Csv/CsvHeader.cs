@@ -50,7 +50,8 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
         if (settings.HasHeader is null && first == firstBefore && hasHeader != begun!.HasNames)
         {
-            (hasHeader, isSure) = (begun.HasNames, false);
+            hasHeader = begun.HasNames;
+            isSure = false;
         }
 
         if (!isSure)

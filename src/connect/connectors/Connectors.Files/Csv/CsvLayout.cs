@@ -17,7 +17,8 @@ internal sealed record CsvLayout(
         var doubts = table.Warnings.ToList();
         var pairs = schemas.Value is { } given ? ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, doubts) : null;
         var typed = pairs?.Where(pair => pair.Field.Schema.Type != SchemaType.String).Select(pair => pair.Column).ToList() ?? [];
-        var (reader, types) = (new CellReader(schemas.Dates), new ColumnTypes(table, typed, settings, schemas, file.Rules));
+        var reader = new CellReader(schemas.Dates);
+        var types = new ColumnTypes(table, typed, settings, schemas, file.Rules);
         List<(Field Field, CsvColumn Column, CellType Type)> read = pairs is not null
             ? [.. pairs.Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))]
             : [.. table.Columns.Select(Generate)];

@@ -18,7 +18,10 @@ internal sealed class CsvRecordReader : RecordReader
 
     public CsvRecordReader(OpenedFile file, CsvLayout layout, CsvSettings settings, FileNotes notes, bool isTolerant)
     {
-        (_file, _layout, _settings, _table) = (file, layout, settings, layout.Table);
+        _file = file;
+        _layout = layout;
+        _settings = settings;
+        _table = layout.Table;
         _badRecords = new BadRecords(file, notes, isTolerant, layout.Warnings);
         _reader = _table.Dialect.Open(file, found => _wrong = found.Reason);
     }
@@ -46,7 +49,12 @@ internal sealed class CsvRecordReader : RecordReader
                     throw Bad(sentence);
                 }
 
-                record = last < _table.Width ? Make(number) : throw Bad(CsvRows.TooLong(_reader, _table.Width));
+                if (last >= _table.Width)
+                {
+                    throw Bad(CsvRows.TooLong(_reader, _table.Width));
+                }
+
+                record = Make(number);
                 if (!isSkipped)
                 {
                     return true;

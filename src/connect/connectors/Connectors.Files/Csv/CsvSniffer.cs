@@ -41,7 +41,8 @@ internal static class CsvSniffer
         var skipped = settings.SkippedLines ?? 0;
         if (separator is null && skipped == 0 && HintOf(sample) is { } hint)
         {
-            (separator, skipped) = (hint, 1);
+            separator = hint;
+            skipped = 1;
         }
 
         var lineEnd = sample.AsSpan().Contains((byte)'\r') && !sample.AsSpan().Contains((byte)'\n') ? '\r' : '\n';
@@ -103,7 +104,9 @@ internal static class CsvSniffer
 
     private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
     {
-        var (rows, starts, quotesFirstCells) = (new List<string[]>(), new List<Example>(), true);
+        var rows = new List<string[]>();
+        var starts = new List<Example>();
+        var quotesFirstCells = true;
         using var reader = CsvReader.Create(dialect.Translate(new MemoryStream(sample)), dialect.Options());
         while (rows.Count < SampleRows && reader.Read())
         {

@@ -70,7 +70,11 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var notes = new List<(byte[] Text, long Line)>();
         var odd = new SuspectRows(guesses.Count);
         CsvMalformedReason? wrong = null;
-        var (row, end, wasEmpty, fitting, tooLong) = (0L, (long)header.FirstRow, false, 0L, 0L);
+        var row = 0L;
+        var end = (long)header.FirstRow;
+        var wasEmpty = false;
+        var fitting = 0L;
+        var tooLong = 0L;
         var fillers = new FillerRows([], header.FirstRow, guesses.Count, file.Rules);
         long? repeat = null;
         long? rule = null;
@@ -110,8 +114,10 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                     odd.AddMisquoted(reader, dialect.Quote, reader.LineNumber + dialect.SkippedLines);
                 }
 
-                var (last, line) = (CsvRows.LastFilled(reader), reader.LineNumber + dialect.SkippedLines);
-                var (isHeader, isRule) = (fillers.IsHeader(reader), fillers.IsRule(reader, row));
+                var last = CsvRows.LastFilled(reader);
+                var line = reader.LineNumber + dialect.SkippedLines;
+                var isHeader = fillers.IsHeader(reader);
+                var isRule = fillers.IsRule(reader, row);
                 if (last < 0 || isHeader || isRule)
                 {
                     repeat ??= isHeader ? line : null;
@@ -130,7 +136,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 notes.ForEach(note => guesses[0].Add(note.Text, note.Line));
                 notes.Clear();
                 odd.Add(reader, last, line, wasEmpty);
-                (wasEmpty, end) = (false, row + 1);
+                wasEmpty = false;
+                end = row + 1;
                 if (last >= guesses.Count && guesses.Count > 0)
                 {
                     problem ??= CsvRows.At(file, dialect, reader, CsvRows.TooLong(reader, guesses.Count));

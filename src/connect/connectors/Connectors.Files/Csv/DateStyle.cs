@@ -16,9 +16,11 @@ internal sealed class DateStyle
 
     public void Add(ReadOnlySpan<byte> cell, long line)
     {
-        var clock = cell.IndexOf((byte)':') is var colon and >= 0 ? cell[colon..] : [];
+        var colon = cell.IndexOf((byte)':');
+        var clock = colon >= 0 ? cell[colon..] : [];
         var suffix = clock.TrimStart("0123456789:."u8);
-        var fraction = clock[..^suffix.Length].IndexOf((byte)'.') is var point and >= 0 ? clock[(point + 1)..^suffix.Length] : [];
+        var point = clock[..^suffix.Length].IndexOf((byte)'.');
+        var fraction = point >= 0 ? clock[(point + 1)..^suffix.Length] : [];
         Precise ??= fraction.TrimEnd((byte)'0').Length > 3 ? Example.Of(cell, line) : null;
 
         var rest = cell[..^(suffix.Length + fraction.Length)];

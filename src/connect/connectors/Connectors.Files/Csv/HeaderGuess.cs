@@ -140,7 +140,9 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         var votes = new Votes(below);
         for (var i = 0; i < row.Length; i++)
         {
-            var (text, cell, column) = (row[i], new ColumnGuess(dates, rules), new ColumnGuess(dates, rules));
+            var text = row[i];
+            var cell = new ColumnGuess(dates, rules);
+            var column = new ColumnGuess(dates, rules);
             var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
             cell.Add(Encoding.UTF8.GetBytes(text), 0);
             others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), 0));

@@ -39,9 +39,11 @@ internal sealed class NumberStyle(char point)
         }
 
         var digits = number.TrimStart((byte)'-');
-        var exponent = digits.IndexOfAny((byte)'e', (byte)'E') is var letter and >= 0 ? digits[letter..] : [];
+        var letter = digits.IndexOfAny((byte)'e', (byte)'E');
+        var exponent = letter >= 0 ? digits[letter..] : [];
         var mantissa = digits[..^exponent.Length];
-        var whole = mantissa.IndexOf((byte)point) is var sign and >= 0 ? mantissa[..sign] : mantissa;
+        var sign = mantissa.IndexOf((byte)point);
+        var whole = sign >= 0 ? mantissa[..sign] : mantissa;
         var decimals = mantissa[Math.Min(whole.Length + 1, mantissa.Length)..];
 
         var isPadded = decimals is [.., (byte)'0'];
@@ -65,7 +67,8 @@ internal sealed class NumberStyle(char point)
     {
         if (whole is [] or [(byte)'0'])
         {
-            if (decimals.IndexOfAnyExcept((byte)'0') is var zeros and >= 0)
+            var zeros = decimals.IndexOfAnyExcept((byte)'0');
+            if (zeros >= 0)
             {
                 AddPower(-zeros - 1);
             }
@@ -73,7 +76,8 @@ internal sealed class NumberStyle(char point)
             return decimals.IsEmpty || _zeroBeforePoint.Accepts(whole.Length);
         }
 
-        var (count, mark) = (0, 0);
+        var count = 0;
+        var mark = 0;
         foreach (var character in whole)
         {
             count += char.IsAsciiDigit((char)character) ? 1 : 0;

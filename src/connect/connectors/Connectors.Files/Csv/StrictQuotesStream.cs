@@ -37,7 +37,8 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
     {
         if (_pending >= 0)
         {
-            (var second, _pending) = (_pending, -1);
+            var second = _pending;
+            _pending = -1;
             return second;
         }
 
@@ -59,10 +60,12 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
                     _place = endsLine && !hasLineBreaks ? Place.BeforeQuotes : Place.InQuotes;
                     return letter;
                 case Place.AtQuote when letter == quote:
-                    (_place, _pending) = (Place.InQuotes, letter);
+                    _place = Place.InQuotes;
+                    _pending = letter;
                     return quote;
                 case Place.AtQuote or Place.AfterQuotes when endsLine || letter == separator:
-                    (_place, _pending) = (Place.BeforeQuotes, letter);
+                    _place = Place.BeforeQuotes;
+                    _pending = letter;
                     return quote;
                 case Place.AtQuote or Place.AfterQuotes:
                     _place = letter == quote ? Place.InQuotes : Place.AfterQuotes;

@@ -35,7 +35,8 @@ internal sealed partial class SuspectRows(int width)
         }
 
         var hasLabel = !row.IsEmpty(0);
-        (_footer, _unlabeled) = (null, hasLabel ? null : line);
+        _footer = null;
+        _unlabeled = hasLabel ? null : line;
         _unlabeledCount += hasLabel ? 0 : 1;
         _hasLabels |= hasLabel;
         _totals ??= IsTotals(row.GetSpan(hasLabel ? 0 : 1)) ? line : null;

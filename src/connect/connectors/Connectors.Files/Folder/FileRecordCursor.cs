@@ -18,7 +18,11 @@ internal sealed class FileRecordCursor : IDisposable
     /// <param name="start">How many records were read before.</param>
     public FileRecordCursor(OpenedFile file, RecordReader reader, Dictionary<string, object?> partition, SpoolSettings settings, long start)
     {
-        (File, _reader, _partition, _settings, _timestamps) = (file, reader, partition, settings, settings.Timestamps);
+        File = file;
+        _reader = reader;
+        _partition = partition;
+        _settings = settings;
+        _timestamps = settings.Timestamps;
         _headers = settings.HasHeaders ? HeadersOf(file.Found) : [];
         Place = new FileOffset(start, file.Found.Length, file.ModifiedMs, file.FingerprintOf(file.Found.Length), IsFinished: false)
         {

@@ -152,7 +152,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 _context.ReportStatus("refused", name is null ? null : $"Refused files, such as {name}, lie in {_settings.Error}.");
             }
 
-            (_mayHaveRejected, _rejected) = (name is not null, name);
+            _mayHaveRejected = name is not null;
+            _rejected = name;
         }
     }
 

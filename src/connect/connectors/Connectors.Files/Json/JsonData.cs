@@ -53,9 +53,12 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     {
         if (json.ValueKind == JsonValueKind.Null)
         {
-            return schema.IsOptional || schema.Default is not null
-                ? null
-                : throw new DataException($"{place} is null, and {SchemaConfig.Value} requires a value.");
+            if (!schema.IsOptional && schema.Default is null)
+            {
+                throw new DataException($"{place} is null, and {SchemaConfig.Value} requires a value.");
+            }
+
+            return null;
         }
 
         return (schema.Name, schema.Type, json.ValueKind) switch
@@ -88,17 +91,39 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             : json.ValueKind == JsonValueKind.String ? ParseTime(Encoding.UTF8.GetBytes(json.GetString()!))
             : throw Mismatch();
 
-        DateTime ParseTime(byte[] text) => dates.TryParse(null, text, out var time) ? time : throw Mismatch(dates.ExplainFailure(text));
+        DateTime ParseTime(byte[] text)
+        {
+            if (!dates.TryParse(null, text, out var time))
+            {
+                throw Mismatch(dates.ExplainFailure(text));
+            }
 
-        long ReadWhole(long least, long greatest) =>
-            long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= least
-                && number <= greatest ? number : throw Mismatch();
+            return time;
+        }
+
+        long ReadWhole(long least, long greatest)
+        {
+            if (!long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < least || number > greatest)
+            {
+                throw Mismatch();
+            }
+
+            return number;
+        }
 
         double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String
             && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Mismatch();
 
         // A number beyond the range of its type is parsed as infinity, and is refused. The text "Infinity" has no digits, and is accepted.
-        double InRange(double number) => double.IsInfinity(number) && json.ToString().Any(char.IsAsciiDigit) ? throw Mismatch() : number;
+        double InRange(double number)
+        {
+            if (double.IsInfinity(number) && json.ToString().Any(char.IsAsciiDigit))
+            {
+                throw Mismatch();
+            }
+
+            return number;
+        }
 
         DataException Mismatch(string? reason = null)
         {

@@ -13,7 +13,9 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         var value = schemas.Value ?? Guess(file, encoding, new BadRecords(file, isTolerant ? null : notes, isTolerant, notices), cancellation);
-        var (key, clock, rounded) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new RoundedNumbers());
+        var key = schemas.KeyOf(value);
+        var clock = RecordClock.Of(schemas, value);
+        var rounded = new RoundedNumbers();
         var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
         var doubts = notices.Concat(data.Warnings()).Concat(rounded.Warnings());
         if (!isTolerant && (schemas.Value is not null || clock is not null))
@@ -47,7 +49,8 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
     private Schema Guess(OpenedFile file, Encoding encoding, BadRecords badRecords, CancellationToken cancellation)
     {
-        var (guess, fieldCount) = (new JsonGuess(), 0);
+        var guess = new JsonGuess();
+        var fieldCount = 0;
         using var reader = new JsonRecordReader(file, encoding, badRecords, Check);
         while (reader.TryRead(out _))
         {

@@ -41,7 +41,12 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         {
             if (!SkipBetween())
             {
-                return _isInArray ? throw Break("The array does not end") : false;
+                if (_isInArray)
+                {
+                    throw Break("The array does not end");
+                }
+
+                return false;
             }
 
             // A comment is passed over like white space, so that an array may begin or end behind it.
@@ -175,7 +180,10 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
             _start = _end;
             if (!mayGoOn || !Fill())
             {
-                (_start, _end, _isAtEnd, _isInArray) = (0, 0, true, false);
+                _start = 0;
+                _end = 0;
+                _isAtEnd = true;
+                _isInArray = false;
                 return problem;
             }
         }
@@ -190,7 +198,8 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         }
 
         _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
-        (_end, _start) = (_end - _start, 0);
+        _end = _end - _start;
+        _start = 0;
         if (_end == _buffer.Length)
         {
             Array.Resize(ref _buffer, _buffer.Length * 2);

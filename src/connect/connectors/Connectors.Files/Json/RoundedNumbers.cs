@@ -21,7 +21,8 @@ internal sealed class RoundedNumbers
     public double Check(JsonElement number, double value)
     {
         var text = JsonMarshal.GetRawUtf8Value(number);
-        var mantissa = text.IndexOfAny((byte)'e', (byte)'E') is var end and >= 0 ? text[..end] : text;
+        var end = text.IndexOfAny((byte)'e', (byte)'E');
+        var mantissa = end >= 0 ? text[..end] : text;
         if (_first is null && mantissa.ContainsAnyInRange((byte)'1', (byte)'9')
             && !(double.IsNormal(value) && NumberNotation.ShapesOf(text).HasFlag(NumberShapes.Point)))
         {

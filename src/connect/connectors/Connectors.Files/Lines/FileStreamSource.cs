@@ -126,7 +126,8 @@ internal sealed class FileStreamSourceTask : SourceTask
         }
 
         // Check the file's first bytes after reading, because the file may have been truncated and rewritten during the read.
-        var (head, now) = (CheckedHead(_file!), DateTimeOffset.UtcNow);
+        var head = CheckedHead(_file!);
+        var now = DateTimeOffset.UtcNow;
         CheckEncoding(head);
         _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
         return lines.ConvertAll(line =>
@@ -203,7 +204,11 @@ internal sealed class FileStreamSourceTask : SourceTask
         var problem = file.Length < _read.Position ? $"has {file.Length} bytes, and {_read.Position} were read before"
             : _read.Print is { } print && print != head.PrintBefore(_read.Position) ? $"does not begin with the {_read.Position} bytes that were read"
             : null;
-        return problem is null ? head
-            : throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it from its beginning.");
+        if (problem is not null)
+        {
+            throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it from its beginning.");
+        }
+
+        return head;
     }
 }

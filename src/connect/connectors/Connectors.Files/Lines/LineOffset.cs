@@ -15,7 +15,18 @@ internal sealed class LineOffset(long position, FileHead head) : IReadOnlyDictio
 
     public IEnumerable<object?> Values => Keys.Select(key => this[key]);
 
-    public object? this[string key] => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException(key);
+    public object? this[string key]
+    {
+        get
+        {
+            if (!TryGetValue(key, out var value))
+            {
+                throw new KeyNotFoundException(key);
+            }
+
+            return value;
+        }
+    }
 
     public bool ContainsKey(string key) => key is Key or PrintKey;
 

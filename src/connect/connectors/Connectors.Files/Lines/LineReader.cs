@@ -78,7 +78,8 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     private void Take(int count)
     {
         Position += count;
-        (_start, _searched) = (_start + count, 0);
+        _start = _start + count;
+        _searched = 0;
     }
 
     /// <returns>False at the end of the file.</returns>
@@ -87,7 +88,8 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         if (_start > 0)
         {
             _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
-            (_end, _start) = (_end - _start, 0);
+            _end = _end - _start;
+            _start = 0;
         }
 
         if (_end == _buffer.Length)

@@ -48,7 +48,8 @@ internal static class MachineSamples
             ],
             (number, random) =>
             {
-                var (message, program) = (random.Pick(Events), random.Pick("sshd", "backup", "nginx", "systemd"));
+                var message = random.Pick(Events);
+                var program = random.Pick("sshd", "backup", "nginx", "systemd");
                 return
                 [
                     random.Letters(Small, 6), random.Pick("RFC3164", "RFC5424"), message, DeviceOf(random.Next(10)), "1",

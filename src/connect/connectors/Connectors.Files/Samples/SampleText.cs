@@ -14,7 +14,8 @@ internal sealed partial class SampleText
 
     public Func<long, Random, string> Of(SampleArguments given)
     {
-        var (prefix, suffix) = (given.TextOf("prefix"), given.TextOf("suffix"));
+        var prefix = given.TextOf("prefix");
+        var suffix = given.TextOf("suffix");
         var make = given.Iteration() is { } iterate ? (number, _) => iterate(number).ToString(CultureInfo.InvariantCulture)
             : given.Find("regex") is { } regex ? Matching(regex.GetString()!)
             : Plain(given.Length());

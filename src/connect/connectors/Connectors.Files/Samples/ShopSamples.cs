@@ -117,7 +117,8 @@ internal static class ShopSamples
 
     private static Struct LineOf(Random random)
     {
-        var (quantity, cents) = (random.Between(1, 5), random.Between(250, 2400));
+        var quantity = random.Between(1, 5);
+        var cents = random.Between(250, 2400);
         return new Struct(OrderLine)
         {
             ["product_id"] = random.Between(1, 100),

@@ -101,7 +101,8 @@ internal sealed class DateNotations
     /// <summary>Whether the candidate formats agree on the order of day and month.</summary>
     public bool IsUnambiguous(ulong candidates)
     {
-        var (hasDayFirst, hasMonthFirst) = (false, false);
+        var hasDayFirst = false;
+        var hasMonthFirst = false;
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var order = _all[BitOperations.TrailingZeroCount(rest)].Order;

@@ -86,8 +86,10 @@ internal static class NumberNotation
     /// <returns>False if the text is not a number with this decimal sign.</returns>
     public static bool TryNormalize(ReadOnlySpan<byte> text, char point, Span<byte> plain, out int length, out int significant)
     {
-        (length, significant) = (0, 0);
-        var (hasPoint, hasExponent) = (false, false);
+        length = 0;
+        significant = 0;
+        var hasPoint = false;
+        var hasExponent = false;
         byte mark = 0;
         var sinceMark = 0;
         for (var i = 0; i < text.Length; i++)
@@ -107,7 +109,8 @@ internal static class NumberNotation
                 }
 
                 hasPoint = true;
-                (mark, sinceMark) = (0, 0);
+                mark = 0;
+                sinceMark = 0;
                 plain[length++] = (byte)'.';
             }
             else if (letter is (byte)'e' or (byte)'E' && !hasExponent && mark == 0 && length > 0
@@ -125,7 +128,8 @@ internal static class NumberNotation
             else if (!hasPoint && !hasExponent && SkipMark(text, point, ref i) is var found and not 0
                 && (mark == 0 ? sinceMark is >= 1 and <= 3 : found == mark && sinceMark == 3))
             {
-                (mark, sinceMark) = (found, 0);
+                mark = found;
+                sinceMark = 0;
             }
             else
             {
@@ -164,8 +168,11 @@ internal static class NumberNotation
     }
 
     /// <summary>The part before the exponent. Exponents are not compared, because 1e-07 and 1E-7 are the same number.</summary>
-    private static ReadOnlySpan<byte> DigitsOf(ReadOnlySpan<byte> number) =>
-        number.IndexOfAny((byte)'e', (byte)'E') is var end and >= 0 ? number[..end] : number;
+    private static ReadOnlySpan<byte> DigitsOf(ReadOnlySpan<byte> number)
+    {
+        var end = number.IndexOfAny((byte)'e', (byte)'E');
+        return end >= 0 ? number[..end] : number;
+    }
 
     /// <summary>Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.</summary>
     /// <returns>The last byte of the separator; 0 if there is none.</returns>

@@ -27,7 +27,12 @@ internal static class WrittenSchema
         {
             using var json = JsonDocument.Parse(text, PlainJsonFormat.Lenient);
             var schema = Read(json.RootElement, "the schema");
-            return schema.Type == SchemaType.Struct ? schema : throw new DataException($"The schema must be of the type STRUCT, and it is {schema}.");
+            if (schema.Type != SchemaType.Struct)
+            {
+                throw new DataException($"The schema must be of the type STRUCT, and it is {schema}.");
+            }
+
+            return schema;
         }
         catch (JsonException e)
         {

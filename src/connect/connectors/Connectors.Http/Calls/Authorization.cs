@@ -21,7 +21,8 @@ internal sealed class Authorization : IDisposable
 
     private Authorization(string? header, TokenSource? source, HttpCallerOptions? options)
     {
-        (_header, _source) = (header, source);
+        _header = header;
+        _source = source;
         _caller = source is null
             ? null
             : new ServiceCaller(options! with { FollowsRedirects = false, MaxResponseBytes = 1 << 20, LimitSetting = "for tokens" }, None);
@@ -132,8 +133,8 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
         }
 
         // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need them as they are.
-        var (encoded, plain) =
-            (Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret)), Authorization.BasicHeader(id, secret));
+        var encoded = Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
+        var plain = Authorization.BasicHeader(id, secret);
         return new TokenSource(
             address, string.Join('&', form.Select(entry => $"{Uri.EscapeDataString(entry.Name)}={Uri.EscapeDataString(entry.Value)}")),
             "application/x-www-form-urlencoded", isInHeader ? encoded : null, tokenProperty)

@@ -35,7 +35,8 @@ internal sealed class ServiceCaller : IDisposable
 
     public ServiceCaller(HttpCallerOptions options, Authorization authorization)
     {
-        (_options, _authorization) = (options, authorization);
+        _options = options;
+        _authorization = authorization;
         var handler = new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
@@ -63,7 +64,8 @@ internal sealed class ServiceCaller : IDisposable
     /// <exception cref="ConnectException">The response is too large, or its redirect cannot be followed.</exception>
     public async Task<HttpResponse> SendAsync(HttpCall call, CancellationToken cancellation)
     {
-        var (origin, mayRenew) = (call.Address, _authorization.CanRenew);
+        var origin = call.Address;
+        var mayRenew = _authorization.CanRenew;
         for (var redirects = 0; ;)
         {
             var isHome = Addresses.AreOneService(origin, call.Address);

@@ -24,9 +24,12 @@ internal sealed class SinkRequests(SinkSettings settings)
     {
         if (record.Value is null && settings.NullValues != NullBehavior.Delete)
         {
-            return settings.NullValues == NullBehavior.Ignore
-                ? null
-                : throw new DataException("The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
+            if (settings.NullValues != NullBehavior.Ignore)
+            {
+                throw new DataException("The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
+            }
+
+            return null;
         }
 
         var isDeletion = record.Value is null;
@@ -52,7 +55,8 @@ internal sealed class SinkRequests(SinkSettings settings)
     /// <param name="batch">Records of one partition, in order.</param>
     public HttpCall ToCall(IReadOnlyList<Outgoing> batch)
     {
-        var (first, last) = (batch[0], batch[^1].Record.Origin);
+        var first = batch[0];
+        var last = batch[^1].Record.Origin;
         var headers = first.Headers;
         if (settings.IdempotencyHeader.Length > 0)
         {

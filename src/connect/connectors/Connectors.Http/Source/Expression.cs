@@ -120,7 +120,12 @@ internal sealed class Expression
                 var pattern = ReadQuoted(rest[1..].TrimStart(), out var after);
                 var format = Moments.ToFormats(pattern, isForUtc: true)[0];
                 _steps.Add(value => TimeOf(value).UtcDateTime.ToString(format.Length == 1 ? $"%{format}" : format, CultureInfo.InvariantCulture));
-                return after.TrimStart() is [']' or ')', ..] closed ? closed[1..] : throw Unknown(whole);
+                if (after.TrimStart() is not [']' or ')', ..] closed)
+                {
+                    throw Unknown(whole);
+                }
+
+                return closed[1..];
             case "string":
                 break;
             case "url":

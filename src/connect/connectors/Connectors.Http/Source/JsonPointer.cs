@@ -11,7 +11,11 @@ internal sealed class JsonPointer
 
     private readonly string[] _steps;
 
-    private JsonPointer(string text, string[] steps) => (Text, _steps) = (text, steps);
+    private JsonPointer(string text, string[] steps)
+    {
+        Text = text;
+        _steps = steps;
+    }
 
     public static JsonPointer Root { get; } = new("/", []);
 

@@ -56,9 +56,12 @@ internal static class Moments
     {
         try
         {
-            return pattern.Count(character => character == '[') > 4
-                ? throw new ConfigException($"The pattern '{pattern}' has more than four parts that may be left out.")
-                : FormatsOf(PatternPart.Split(pattern, DateDialect.DateTimeFormatter));
+            if (pattern.Count(character => character == '[') > 4)
+            {
+                throw new ConfigException($"The pattern '{pattern}' has more than four parts that may be left out.");
+            }
+
+            return FormatsOf(PatternPart.Split(pattern, DateDialect.DateTimeFormatter));
         }
         catch (FormatException e)
         {

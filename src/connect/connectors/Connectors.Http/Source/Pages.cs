@@ -36,7 +36,14 @@ internal sealed class Pages(ConfigValues config)
     }
 
     /// <summary>Begins with the first page.</summary>
-    public void Restart() => (Link, _token, _records, _number, _last) = (null, null, 0, 0, []);
+    public void Restart()
+    {
+        Link = null;
+        _token = null;
+        _records = 0;
+        _number = 0;
+        _last = [];
+    }
 
     /// <summary>Finds the page after this one, and makes it the next to request.</summary>
     /// <returns>False where there is none.</returns>
@@ -53,7 +60,9 @@ internal sealed class Pages(ConfigValues config)
                     + $"it does not know the parameter {_offsetParam ?? _numberParam}.");
             }
 
-            (_last, _records, _number) = (hashes, _records + items.Count, _number + 1);
+            _last = hashes;
+            _records = _records + items.Count;
+            _number = _number + 1;
             return items.Count > 0;
         }
 
@@ -83,7 +92,12 @@ internal sealed class Pages(ConfigValues config)
                 + "It would get the headers of the requests, and is not asked.");
         }
 
-        Link = link != response.Address ? link : throw Same(response);
+        if (link == response.Address)
+        {
+            throw Same(response);
+        }
+
+        Link = link;
         return true;
     }
 

@@ -60,7 +60,13 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     }
 
     /// <summary>Ends the current list, so that the next request starts from its first page.</summary>
-    public void Restart() => (_newest, _held, _lastPage, IsWithinList) = (_position, null, [], false);
+    public void Restart()
+    {
+        _newest = _position;
+        _held = null;
+        _lastPage = [];
+        IsWithinList = false;
+    }
 
     private List<NewItem> TakeInOrder(IReadOnlyList<Item> items)
     {

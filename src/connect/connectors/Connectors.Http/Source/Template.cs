@@ -30,7 +30,8 @@ internal sealed class Template
         }
 
         var template = new Template(text);
-        var (position, isInQuotes) = (0, false);
+        var position = 0;
+        var isInQuotes = false;
         while (position < text.Length)
         {
             var begin = text.IndexOf("${", position, StringComparison.Ordinal);

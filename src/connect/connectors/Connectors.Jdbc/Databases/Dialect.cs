@@ -344,7 +344,9 @@ internal abstract class Dialect
             if (sql.Contains("@" + name, StringComparison.Ordinal))
             {
                 var parameter = command.CreateParameter();
-                (parameter.ParameterName, parameter.DbType, parameter.Value) = (name, DbType.String, value ?? (object)DBNull.Value);
+                parameter.ParameterName = name;
+                parameter.DbType = DbType.String;
+                parameter.Value = value ?? (object)DBNull.Value;
                 command.Parameters.Add(parameter);
             }
         }

@@ -67,10 +67,13 @@ internal static class Dialects
             return "mysql";
         }
 
-        return names.Overlaps(["datasource", "filename"]) && !names.Overlaps(["userid", "database", "server"])
-            ? "sqlite"
-            : throw new ConfigException(
+        if (!names.Overlaps(["datasource", "filename"]) || names.Overlaps(["userid", "database", "server"]))
+        {
+            throw new ConfigException(
                 $"The setting {Database.Url} is no JDBC URL such as jdbc:mysql://host:3306/shop. "
                 + $"For a connection string of .NET, {Database.DialectName} says which database it is for, such as PostgreSqlDatabaseDialect.");
+        }
+
+        return "sqlite";
     }
 }

@@ -44,9 +44,12 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         if (!place.StartsWith("//", StringComparison.Ordinal))
         {
             // In PostgreSQL's Java driver, 'jdbc:postgresql:shop' and 'jdbc:postgresql:/' mean localhost.
-            return scheme == "postgresql"
-                ? new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(place.TrimStart('/'))), properties)
-                : throw Malformed(scheme, "//host:port/database");
+            if (scheme != "postgresql")
+            {
+                throw Malformed(scheme, "//host:port/database");
+            }
+
+            return new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(place.TrimStart('/'))), properties);
         }
 
         var slash = place.IndexOf('/', 2);
@@ -104,7 +107,8 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
     private static Dictionary<string, string> Pairs(string text, char separator, Func<string, string> decode)
     {
         var pairs = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        var (start, inBraces) = (0, false);
+        var start = 0;
+        var inBraces = false;
         for (var i = 0; i <= text.Length; i++)
         {
             if (i < text.Length && (text[i] != separator || inBraces))

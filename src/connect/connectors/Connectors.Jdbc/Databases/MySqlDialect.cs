@@ -133,7 +133,9 @@ internal sealed class MySqlDialect : Dialect
         builder.AllowZeroDateTime = true;
         builder.TreatTinyAsBoolean = false;
         builder.GuidFormat = MySqlGuidFormat.None;
-        (builder.Pooling, builder.DefaultCommandTimeout, builder.Keepalive) = (false, 0, KeepAliveSeconds);
+        builder.Pooling = false;
+        builder.DefaultCommandTimeout = 0;
+        builder.Keepalive = KeepAliveSeconds;
     }
 
     public override string Describe(DbConnectionStringBuilder connection)
@@ -325,10 +327,15 @@ internal sealed class MySqlDialect : Dialect
 
     private static bool IsTrue(string value) => value.Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private static uint Seconds(string name, string milliseconds) =>
-        uint.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
-        ? (uint)Math.Ceiling(value / 1000.0)
-        : throw new ConfigException($"'{milliseconds}' is no number for '{name}' in the connection URL.");
+    private static uint Seconds(string name, string milliseconds)
+    {
+        if (!uint.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value))
+        {
+            throw new ConfigException($"'{milliseconds}' is no number for '{name}' in the connection URL.");
+        }
+
+        return (uint)Math.Ceiling(value / 1000.0);
+    }
 
     private static MySqlSslMode SslModeOf(string value) => value.Replace("-", "_").ToLowerInvariant() switch
     {

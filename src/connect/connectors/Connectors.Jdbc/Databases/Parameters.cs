@@ -11,7 +11,8 @@ internal readonly struct Parameters(Dialect dialect, DbCommand command)
     /// <inheritdoc cref="Add(object?)"/>
     public string Add(Action<DbParameter> set)
     {
-        var (parameter, index) = (command.CreateParameter(), command.Parameters.Count);
+        var parameter = command.CreateParameter();
+        var index = command.Parameters.Count;
         parameter.ParameterName = dialect.ParameterName(index);
         set(parameter);
         command.Parameters.Add(parameter);

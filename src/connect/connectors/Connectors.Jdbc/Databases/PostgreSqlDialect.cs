@@ -139,7 +139,9 @@ internal sealed class PostgreSqlDialect : Dialect
     {
         var npgsql = (NpgsqlConnectionStringBuilder)connection;
         (npgsql.Username, npgsql.Password) = (user ?? npgsql.Username, password ?? npgsql.Password);
-        (npgsql.Pooling, npgsql.CommandTimeout, npgsql.TcpKeepAlive) = (false, 0, true);
+        npgsql.Pooling = false;
+        npgsql.CommandTimeout = 0;
+        npgsql.TcpKeepAlive = true;
     }
 
     public override string Describe(DbConnectionStringBuilder connection)

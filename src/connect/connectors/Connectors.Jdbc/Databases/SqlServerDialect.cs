@@ -121,7 +121,8 @@ internal sealed class SqlServerDialect : Dialect
     {
         var builder = (SqlConnectionStringBuilder)connection;
         (builder.UserID, builder.Password) = (user ?? builder.UserID, password ?? builder.Password);
-        (builder.Pooling, builder.CommandTimeout) = (false, 0);
+        builder.Pooling = false;
+        builder.CommandTimeout = 0;
     }
 
     public override string Describe(DbConnectionStringBuilder connection)
@@ -248,7 +249,8 @@ internal sealed class SqlServerDialect : Dialect
         if (value is DateTimeOffset moment)
         {
             // A column without a time zone stores the value's local time.
-            (parameter.DbType, parameter.Value) = (DbType.DateTimeOffset, moment);
+            parameter.DbType = DbType.DateTimeOffset;
+            parameter.Value = moment;
         }
         else if (schema is { Type: SchemaType.Bytes, Name: not LogicalTypes.Decimal })
         {

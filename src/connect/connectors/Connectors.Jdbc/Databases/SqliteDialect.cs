@@ -79,7 +79,8 @@ internal sealed class SqliteDialect : Dialect
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
         var builder = (SqliteConnectionStringBuilder)connection;
-        (builder.Password, builder.Pooling) = (string.IsNullOrEmpty(password) ? builder.Password : password, false);
+        builder.Password = string.IsNullOrEmpty(password) ? builder.Password : password;
+        builder.Pooling = false;
     }
 
     /// <summary>Keeps SQL within the URL's file. <c>VACUUM INTO</c> attaches its target, so it is denied too.</summary>

@@ -203,9 +203,12 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         await using var command = connection.CreateCommand();
         command.CommandText = description.ClockSql;
         await using var reader = await command.ExecuteReaderAsync(cancellation);
-        var shown = await reader.ReadAsync(cancellation) && !await reader.IsDBNullAsync(0, cancellation)
-            ? ReadTime(reader, 0)!.Value.Clamped
-            : throw new ConnectException($"{Name} gives no time for {description.ClockSql}.");
+        if (!await reader.ReadAsync(cancellation) || await reader.IsDBNullAsync(0, cancellation))
+        {
+            throw new ConnectException($"{Name} gives no time for {description.ClockSql}.");
+        }
+
+        var shown = ReadTime(reader, 0)!.Value.Clamped;
 
         // The worker's clock only tells the database's time zone. Minutes and seconds are the database's, whose clock writes the rows.
         var utc = shown - (Math.Round((shown - DateTime.UtcNow) / ZoneStep) * ZoneStep);
@@ -264,7 +267,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         {
             // The database folds a name that the statements have without quotes.
             var stored = match.Value == "@name" ? Stored(table.Name) : Stored(table.Schema);
-            (parameter.DbType, parameter.Value) = (DbType.String, stored ?? (object)DBNull.Value);
+            parameter.DbType = DbType.String;
+            parameter.Value = stored ?? (object)DBNull.Value;
         }));
         return command;
 

@@ -31,7 +31,8 @@ internal static class ProviderSchema
         var tables = new List<TableEntry>();
         foreach (var row in rows.Concat(RowsOf(connection, "Views") ?? []))
         {
-            var (catalog, schema) = (TextOf(row, "TABLE_CATALOG", "TABLE_CAT"), TextOf(row, "TABLE_SCHEMA", "TABLE_SCHEM", "OWNER"));
+            var catalog = TextOf(row, "TABLE_CATALOG", "TABLE_CAT");
+            var schema = TextOf(row, "TABLE_SCHEMA", "TABLE_SCHEM", "OWNER");
             var type = TextOf(row, "TABLE_TYPE")?.ToUpperInvariant() ?? (row.Table == rows.FirstOrDefault()?.Table ? "TABLE" : "VIEW");
             if (TextOf(row, "TABLE_NAME", "VIEW_NAME") is { } name
                 && (catalog is null || catalog == connection.Database || schema == connection.Database))

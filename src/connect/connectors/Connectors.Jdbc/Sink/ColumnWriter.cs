@@ -156,7 +156,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     {
         if (value is float or double && Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && !double.IsFinite(number))
         {
-            return dialect.Holds(number) ? value : throw Reject(value, $"{dialect.Name} has no such number.");
+            if (!dialect.Holds(number))
+            {
+                throw Reject(value, $"{dialect.Name} has no such number.");
+            }
+
+            return value;
         }
 
         var isWhole = value is sbyte or short or int or long;
@@ -175,9 +180,15 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         static bool IsInt64(BigDecimal number) => long.TryParse(number.ToString(), CultureInfo.InvariantCulture, out _);
     }
 
-    private BigDecimal FitWhole(object value) => HasMoreDecimals(Exact(value), 0)
-        ? throw Reject(value, "The decimals would be lost.")
-        : (value as BigDecimal?)?.WithScale(0) ?? new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
+    private BigDecimal FitWhole(object value)
+    {
+        if (HasMoreDecimals(Exact(value), 0))
+        {
+            throw Reject(value, "The decimals would be lost.");
+        }
+
+        return (value as BigDecimal?)?.WithScale(0) ?? new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
+    }
 
     private object FitDecimal(object value)
     {

@@ -55,9 +55,15 @@ internal static class DebeziumTypes
         _ => null,
     };
 
-    private static BigDecimal DecimalOf(Struct value) => value["value"] is byte[] digits && value["scale"] is int scale
-        ? new BigDecimal(new BigInteger(digits, isBigEndian: true), scale)
-        : throw new DataException($"{Reasons.Show(value)} is no {VariableDecimal}: it needs a value and a scale.");
+    private static BigDecimal DecimalOf(Struct value)
+    {
+        if (value["value"] is not byte[] digits || value["scale"] is not int scale)
+        {
+            throw new DataException($"{Reasons.Show(value)} is no {VariableDecimal}: it needs a value and a scale.");
+        }
+
+        return new BigDecimal(new BigInteger(digits, isBigEndian: true), scale);
+    }
 
     /// <summary>A string, because the time may be 24:00, and from MySQL any duration.</summary>
     private static string TimeOfDay(long ticks)

@@ -57,7 +57,8 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         DbConnection connection, DbTransaction transaction, SinkPartition partition, long? last, long next, CancellationToken cancellation)
     {
         await using var command = connection.CreateCommand();
-        var (parameters, offset) = (new Parameters(dialect, command), dialect.Quote("next_offset"));
+        var parameters = new Parameters(dialect, command);
+        var offset = dialect.Quote("next_offset");
         command.Transaction = transaction;
         command.CommandText = last is null
             ? Dialect.Insert(

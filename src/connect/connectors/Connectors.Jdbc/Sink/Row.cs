@@ -33,7 +33,8 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
             throw new DataException($"A record without a value has no row. {SinkSettings.DeletesKey}=true deletes the row of its key.");
         }
 
-        var (key, value) = (JsonText.WithFields(record.Key), JsonText.WithFields(record.Value));
+        var key = JsonText.WithFields(record.Key);
+        var value = JsonText.WithFields(record.Value);
         if (settings.Keys == KeyMode.RecordKey && key is null)
         {
             throw new DataException($"The record has no key, and {SinkSettings.KeyModeKey}=record_key needs one.");
@@ -118,9 +119,12 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
             read.Add((_, _, from) => from);
         }
 
-        return keys.Count + others.Count > 0
-            ? new Plan(new RowShape(keys, others), read)
-            : throw new DataException("The record has no field to write.");
+        if (keys.Count + others.Count <= 0)
+        {
+            throw new DataException("The record has no field to write.");
+        }
+
+        return new Plan(new RowShape(keys, others), read);
 
         void Add(string name, Schema schema, Reading reading)
         {

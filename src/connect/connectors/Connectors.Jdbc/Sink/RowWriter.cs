@@ -42,7 +42,8 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
                 if (!commands.TryGetValue(statement, out var command))
                 {
                     command = commands[statement] = connection.CreateCommand();
-                    (command.CommandText, command.Transaction) = (statement, transaction);
+                    command.CommandText = statement;
+                    command.Transaction = transaction;
                 }
 
                 command.Parameters.Clear();

@@ -39,12 +39,14 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
     private async Task<TableStatements?> MakeAsync(DbConnection connection, Row row, CancellationToken cancellation)
     {
-        var (table, shape) = (row.Table, row.Shape);
+        var table = row.Table;
+        var shape = row.Shape;
         var columns = await dialect.ListColumnsAsync(connection, table, cancellation);
         if (columns.Count == 0 && dialect.Folded(table) is var folded && folded != table
             && await dialect.ListColumnsAsync(connection, folded, cancellation) is { Count: > 0 } found)
         {
-            (table, columns) = (folded, found);
+            table = folded;
+            columns = found;
         }
 
         if (columns.Count == 0)

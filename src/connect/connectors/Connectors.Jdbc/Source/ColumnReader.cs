@@ -26,7 +26,10 @@ internal sealed class ColumnReader
     public ColumnReader(Dialect dialect, Column column, int ordinal, SourceSettings settings, Action<Column, string>? onInvalidDate = null)
     {
         _onInvalidDate = onInvalidDate;
-        (_dialect, _column, _ordinal, _settings) = (dialect, column, ordinal, settings);
+        _dialect = dialect;
+        _column = column;
+        _ordinal = ordinal;
+        _settings = settings;
         var name = TypeName.Parse(column.Type);
         var type = name is { Word: "bigint", IsUnsigned: true }
             && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase)
@@ -85,7 +88,8 @@ internal sealed class ColumnReader
 
     private (Schema Schema, Func<DbDataReader, object?> Read) MapNumber(ColumnType type)
     {
-        var (precision, scale) = (type.Precision, type.Scale);
+        var precision = type.Precision;
+        var scale = type.Scale;
         var isShort = precision is > 0 and <= LongDigits;
         var mapping = _settings.Numbers;
         if (isShort && (mapping == NumberMapping.PrecisionOnly ? scale == 0 : mapping != NumberMapping.None && scale < 1))
@@ -151,7 +155,15 @@ internal sealed class ColumnReader
 
         WideTime Moment(DbDataReader row) => FindMoment(row) ?? WithoutDate;
 
-        static long ToInt64(Int128 count) => count == (long)count ? (long)count : throw new DataException($"{count} has too many digits.");
+        static long ToInt64(Int128 count)
+        {
+            if (count != (long)count)
+            {
+                throw new DataException($"{count} has too many digits.");
+            }
+
+            return (long)count;
+        }
     }
 
     /// <summary>1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>

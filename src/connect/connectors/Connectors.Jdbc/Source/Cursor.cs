@@ -110,9 +110,12 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         {
             var columnsWithNulls = Names([.. cursor.Times, .. cursor.Mode == ReadMode.Timestamp ? [] : new[] { cursor.Counter! }]);
             var problem = $"Rows of {table} without a value in {columnsWithNulls} are never read.";
-            choice = settings.Config.Find(SourceConfig.NonNull) is "True"
-                ? throw new ConfigException($"{problem} Set {SourceConfig.NonNull}=false to read the others.")
-                : $"{choice} {problem}".Trim();
+            if (settings.Config.Find(SourceConfig.NonNull) is "True")
+            {
+                throw new ConfigException($"{problem} Set {SourceConfig.NonNull}=false to read the others.");
+            }
+
+            choice = $"{choice} {problem}".Trim();
         }
 
         return cursor;

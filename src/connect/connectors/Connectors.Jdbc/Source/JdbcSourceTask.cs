@@ -48,13 +48,15 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         foreach (var (table, topic) in tables)
         {
             var partitions = TablePosition.PartitionsOf(table, database).ToList();
-            var (partition, position) = (partitions[0], TablePosition.Start);
+            var partition = partitions[0];
+            var position = TablePosition.Start;
             foreach (var candidate in partitions)
             {
                 if (await context.FindOffsetAsync(candidate, cancellation) is { Count: > 0 } offset)
                 {
                     // An offset in the oldest format, whose table name has no schema, is read but then stored in the newest format.
-                    (partition, position) = (candidate.Count > 1 ? candidate : partition, TablePosition.From(offset));
+                    partition = candidate.Count > 1 ? candidate : partition;
+                    position = TablePosition.From(offset);
                     break;
                 }
             }

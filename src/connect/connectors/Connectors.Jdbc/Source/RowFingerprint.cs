@@ -17,7 +17,8 @@ internal struct RowFingerprint
     public RowFingerprint(IEnumerable<Column> columns)
     {
         Add(string.Join(',', columns.Select(column => column.Name)));
-        (_columns, _hash) = (Value, 0);
+        _columns = Value;
+        _hash = 0;
     }
 
     public readonly long Value => (_columns << Bits) | (long)(_hash >> (64 - Bits));

@@ -23,7 +23,8 @@ internal static class ServerClock
         {
             // Near a daylight saving change, use the larger UTC offset: it gives the earlier instant.
             var shown = stored + clock.OffsetAt(stored);
-            var (before, after) = (await OffsetAtAsync(shown - Day), await OffsetAtAsync(shown + Day));
+            var before = await OffsetAtAsync(shown - Day);
+            var after = await OffsetAtAsync(shown + Day);
             var moment = shown - (before > after ? before : after);
             position = position with { Time = moment.Ticks < stored.Ticks ? moment : stored };
         }

@@ -88,7 +88,8 @@ internal static class TableQuery
         DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long? value)
     {
         var command = connection.CreateCommand();
-        var (names, name) = (string.Join(", ", columns.Select(dialect.Select)), dialect.Quote(counter.Name));
+        var names = string.Join(", ", columns.Select(dialect.Select));
+        var name = dialect.Quote(counter.Name);
         var highest = $"SELECT MAX({name}) FROM {from}";
         var wanted = value is { } last
             ? $"COALESCE(({highest} WHERE {name} <= {new Parameters(dialect, command).Add(last)}), ({highest}))"

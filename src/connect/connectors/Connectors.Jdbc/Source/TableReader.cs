@@ -106,8 +106,11 @@ internal sealed class TableReader(
     /// <summary>Abandons the running query. The next read continues from the last position.</summary>
     public async ValueTask StopAsync()
     {
-        var (rows, command) = (_rows, _command);
-        (_rows, _command, _waiting) = (null, null, null);
+        var rows = _rows;
+        var command = _command;
+        _rows = null;
+        _command = null;
+        _waiting = null;
         try
         {
             if (rows is { IsClosed: false })
@@ -174,7 +177,8 @@ internal sealed class TableReader(
 
         if (!_knowsServerClock && _dialect is MySqlDialect && cursor.Times.Count > 0 && IsMoment(cursor.Times[0]))
         {
-            (_position, _knowsServerClock) = (await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation), true);
+            _position = await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation);
+            _knowsServerClock = true;
         }
 
         if (cursor.Times.Count > 0 && _position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
@@ -312,7 +316,8 @@ internal sealed class TableReader(
     private void Take(DbDataReader row, List<SourceRecord> records)
     {
         var value = new Struct(_schema);
-        var (print, isPrinted) = (_print, _cursor!.Mode == ReadMode.Incrementing);
+        var print = _print;
+        var isPrinted = _cursor!.Mode == ReadMode.Incrementing;
         foreach (var column in _columns)
         {
             var cell = value[column.Field.Name] = column.Read(row);
@@ -378,7 +383,8 @@ internal sealed class TableReader(
 
         await _rows!.DisposeAsync();
         await _command!.DisposeAsync();
-        (_rows, _command) = (null, null);
+        _rows = null;
+        _command = null;
     }
 
     private SourceRecord Record(Struct value) => new(
@@ -411,7 +417,8 @@ internal sealed class TableReader(
             return WideTime.OfMilliseconds(initial);
         }
 
-        var (type, isEarly) = (cursor.Times[0].Type, !cursor.Times[0].IsTouched);
+        var type = cursor.Times[0].Type;
+        var isEarly = !cursor.Times[0].IsTouched;
         if (await _dialect.ReadNowAsync(connection, type, TimeSpan.Zero, settings.Clock.Zone, isEarly, cancellation) is { } now)
         {
             return InUtc(now, cursor.Times[0]);

@@ -27,8 +27,11 @@ internal sealed class TopicNames(ConfigValues config)
                 StringComparison.Ordinal);
         }
 
-        return name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0
-            ? throw new DataException($"'{name}' is no MQTT topic: it must not be empty, nor have + or #.")
-            : name;
+        if (name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0)
+        {
+            throw new DataException($"'{name}' is no MQTT topic: it must not be empty, nor have + or #.");
+        }
+
+        return name;
     }
 }

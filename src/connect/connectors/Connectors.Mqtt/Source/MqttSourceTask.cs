@@ -25,7 +25,8 @@ internal sealed class MqttSourceTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var (task, tasks) = (NumberOf(MqttSourceConnector.Task, 0), NumberOf(MqttSourceConnector.Tasks, 1));
+        var task = NumberOf(MqttSourceConnector.Task, 0);
+        var tasks = NumberOf(MqttSourceConnector.Tasks, 1);
         var broker = new Broker(config, $"milena-{context.ConnectorName}", task);
         var qos = MqttConfig.QosOf(config);
         _subscriptions = Subscription.ForTask(Subscription.Of(config), task, tasks);

@@ -46,7 +46,8 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     /// <summary>The connections end with the sequence of <see cref="ReadAsync"/>.</summary>
     public ValueTask DisposeAsync()
     {
-        (_position, _stream) = (_stream?.Position ?? _position, null);
+        _position = _stream?.Position ?? _position;
+        _stream = null;
         return ValueTask.CompletedTask;
     }
 
@@ -102,7 +103,8 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
                 yield return record;
             }
 
-            (_hasSnapshot, _position) = (true, next);
+            _hasSnapshot = true;
+            _position = next;
         }
         else if (HasChanges)
         {

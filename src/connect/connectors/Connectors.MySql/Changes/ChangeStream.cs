@@ -83,7 +83,9 @@ internal sealed class ChangeStream(
                 yield return end;
             }
 
-            (_open, Position, _rest) = (null, next, next);
+            _open = null;
+            Position = next;
+            _rest = next;
         }
 
         if (_open is null)
@@ -225,7 +227,8 @@ internal sealed class ChangeStream(
             }
 
             added.Watermarks.TrackChange(table.Captured, after, open.IsMariaDbXaCommit);
-            var (source, offset) = (SourceOf(rows.Event, table.Captured, row), Position.ToOffset());
+            var source = SourceOf(rows.Event, table.Captured, row);
+            var offset = Position.ToOffset();
             foreach (var record in Deliver(rows.Operation switch
             {
                 "c" => open.Records.Insert(table.Captured, values, source, offset),

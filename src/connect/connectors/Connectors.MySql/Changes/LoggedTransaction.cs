@@ -17,7 +17,8 @@ internal sealed class LoggedTransaction
         TimeUs = first.Time * 1_000_000;
         if (first.Type == EventType.MariaDbGtid)
         {
-            var (sequence, domain) = (body.Little(8), body.Little(4));
+            var sequence = body.Little(8);
+            var domain = body.Little(4);
             Gtid = $"{domain}-{first.ServerId}-{sequence}";
             IsMariaDbXaCommit = first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
             HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || IsMariaDbXaCommit;
@@ -60,7 +61,8 @@ internal sealed class LoggedTransaction
 
     public void Count(TableName table)
     {
-        var (name, count) = (table.ToString(), Seen[table] = Seen.GetValueOrDefault(table) + 1);
+        var name = table.ToString();
+        var count = Seen[table] = Seen.GetValueOrDefault(table) + 1;
         _count++;
         IsRepeated = count <= _known.GetValueOrDefault(name);
         Rows = IsRepeated ? Rows : Rows.SetItem(name, count);

@@ -11,8 +11,11 @@ internal sealed class ServerState
     private readonly Dictionary<string, string> _variables;
     private readonly Version _version;
 
-    private ServerState(Dictionary<string, string> variables) =>
-        (_variables, _version) = (variables, Version.Parse(variables["version"].Split('-')[0]));
+    private ServerState(Dictionary<string, string> variables)
+    {
+        _variables = variables;
+        _version = Version.Parse(variables["version"].Split('-')[0]);
+    }
 
     public bool IsMariaDb => _variables["version"].Contains("MariaDB", StringComparison.OrdinalIgnoreCase);
 
@@ -55,7 +58,8 @@ internal sealed class ServerState
         }
 
         var status = await FindStatusAsync(session, cancellation);
-        var (only, ignored) = (status[2]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [], status[3]?.Split(',') ?? []);
+        var only = status[2]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        var ignored = status[3]?.Split(',') ?? [];
         var left = tables.Select(table => table.Database).FirstOrDefault(name => only.Length > 0 ? !only.Contains(name) : ignored.Contains(name));
         if (left is not null)
         {

@@ -93,7 +93,12 @@ internal sealed class Snapshot(
         var place = await state.FindSnapshotAsync(session, cancellation);
         var commits = new List<(BinlogPosition End, Statement Statement)>();
         await LogReader.ScanAsync(server, before.Point, place.Point, StatementKind.CommitXa, commits, cancellation);
-        return commits.Count == 0 ? place : throw new RetriableException("The snapshot begins again, because an XA transaction has just committed.");
+        if (commits.Count != 0)
+        {
+            throw new RetriableException("The snapshot begins again, because an XA transaction has just committed.");
+        }
+
+        return place;
     }
 
     /// <summary>

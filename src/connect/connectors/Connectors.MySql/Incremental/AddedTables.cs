@@ -15,7 +15,9 @@ internal sealed class AddedTables : IAsyncDisposable
         Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, IPluginContext context,
         SnapshotProgress progress, ColumnTypes types, Position from)
     {
-        (_settings, _state, _progress) = (settings, state, progress);
+        _settings = settings;
+        _state = state;
+        _progress = progress;
         _catalog = new TableCatalog(session, settings, state.IsMariaDb);
         Watermarks = new Watermarks(state, settings, from);
         _chunks = new ChunkSource(server, state, settings, envelope, progress, types, Watermarks);

@@ -66,8 +66,15 @@ internal static class BinaryJson
 
         return text.Append(isObject ? '}' : ']');
 
-        ReadOnlyMemory<byte> From(long offset) =>
-            offset <= data.Length ? data[(int)offset..] : throw new InvalidDataException("An offset in a JSON value is past its end.");
+        ReadOnlyMemory<byte> From(long offset)
+        {
+            if (offset > data.Length)
+            {
+                throw new InvalidDataException("An offset in a JSON value is past its end.");
+            }
+
+            return data[(int)offset..];
+        }
     }
 
     /// <summary>Seven bits in each byte, the lowest first.</summary>
@@ -91,7 +98,8 @@ internal static class BinaryJson
         var parts = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture).Split('E');
         var point = parts[0].Split('.')[0].Length + (parts.Length > 1 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0);
         var all = parts[0].Replace(".", "", StringComparison.Ordinal);
-        (var digits, point) = (all.Trim('0'), point - (all.Length - all.TrimStart('0').Length));
+        var digits = all.Trim('0');
+        point = point - (all.Length - all.TrimStart('0').Length);
         var text = value == 0 ? "0.0"
             : point < -14 || (point > 15 && digits.Length <= point)
                 ? string.Create(CultureInfo.InvariantCulture, $"{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{point - 1}")

@@ -35,9 +35,15 @@ internal sealed class MariaDbGtids(ImmutableDictionary<long, (long Server, long 
 {
     private readonly ImmutableDictionary<long, (long Server, long Sequence)> _last = last;
 
-    public override GtidSet With(string gtid) => gtid.Split('-') is [var domain, var server, var sequence]
-        ? new MariaDbGtids(_last.SetItem(Number(domain), (Number(server), Number(sequence))))
-        : throw new FormatException();
+    public override GtidSet With(string gtid)
+    {
+        if (gtid.Split('-') is not [var domain, var server, var sequence])
+        {
+            throw new FormatException();
+        }
+
+        return new MariaDbGtids(_last.SetItem(Number(domain), (Number(server), Number(sequence))));
+    }
 
     /// <summary>Compares only the domains. The server checks the transactions, but it would ignore a domain that it does not know.</summary>
     public override bool Covers(GtidSet other) => ((MariaDbGtids)other)._last.Keys.All(_last.ContainsKey);

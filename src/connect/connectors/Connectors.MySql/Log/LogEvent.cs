@@ -89,12 +89,16 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
             throw new InvalidDataException($"Compressed data of the kind {header} with {length} bytes is not supported.");
         }
 
-        var (input, output) = (new MemoryStream(reader.Rest.ToArray()), new byte[length]);
+        var input = new MemoryStream(reader.Rest.ToArray());
+        var output = new byte[length];
         using Stream stream = isColumn && (header & 8) != 0
             ? new DeflateStream(input, CompressionMode.Decompress)
             : new ZLibStream(input, CompressionMode.Decompress);
-        return stream.ReadAtLeast(output, output.Length, throwOnEndOfStream: false) == length
-            ? output
-            : throw new InvalidDataException("Compressed data is shorter than announced.");
+        if (stream.ReadAtLeast(output, output.Length, throwOnEndOfStream: false) != length)
+        {
+            throw new InvalidDataException("Compressed data is shorter than announced.");
+        }
+
+        return output;
     }
 }

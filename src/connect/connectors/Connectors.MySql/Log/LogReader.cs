@@ -34,7 +34,8 @@ internal static class LogReader
         await session.Packets.SendCommandAsync(
             CommandOf(gtids is null ? from : new BinlogPosition("", 4), gtids as MySqlGtids, serverId), cancellation);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var (point, hasChecksums) = (from, false);
+        var point = from;
+        var hasChecksums = false;
         while (await ReadAsync(session.Packets, silence, cancellation) is var packet && !Packets.IsEnd(packet))
         {
             var bytes = packet.AsMemory(1);
@@ -48,9 +49,12 @@ internal static class LogReader
 
             if (hasChecksums)
             {
-                logEvent = Crc32.HashToUInt32(bytes.Span[..^ChecksumBytes]) == BitConverter.ToUInt32(bytes.Span[^ChecksumBytes..])
-                    ? logEvent with { Body = logEvent.Body[..^ChecksumBytes] }
-                    : throw new InvalidDataException($"The event after {point} has a wrong checksum.");
+                if (Crc32.HashToUInt32(bytes.Span[..^ChecksumBytes]) != BitConverter.ToUInt32(bytes.Span[^ChecksumBytes..]))
+                {
+                    throw new InvalidDataException($"The event after {point} has a wrong checksum.");
+                }
+
+                logEvent = logEvent with { Body = logEvent.Body[..^ChecksumBytes] };
             }
 
             if (logEvent.Type == EventType.Rotate)
@@ -112,7 +116,8 @@ internal static class LogReader
 
     private static byte[] CommandOf(BinlogPosition from, MySqlGtids? gtids, uint serverId)
     {
-        var (id, neverWaits) = (BitConverter.GetBytes(serverId), (byte)(serverId == 0 ? 1 : 0));
+        var id = BitConverter.GetBytes(serverId);
+        var neverWaits = (byte)(serverId == 0 ? 1 : 0);
         return gtids?.ToBytes() is { } set
             ? [DumpByGtid, (byte)(neverWaits | 4), 0, .. id, 0, 0, 0, 0, .. BitConverter.GetBytes(4L), .. BitConverter.GetBytes(set.Length), .. set]
             : [Dump, .. BitConverter.GetBytes((uint)from.Position), neverWaits, 0, .. id, .. Encoding.UTF8.GetBytes(from.File)];
@@ -139,8 +144,12 @@ internal static class LogReader
     private static LogEvent Parse(ReadOnlyMemory<byte> bytes, BinlogPosition last)
     {
         var reader = new ByteReader(bytes);
-        var (time, type, serverId, size, end, flags) =
-            (reader.Little(4), (EventType)reader.Byte(), reader.Little(4), reader.Little(4), reader.Little(4), reader.Little(2));
+        var time = reader.Little(4);
+        var type = (EventType)reader.Byte();
+        var serverId = reader.Little(4);
+        var size = reader.Little(4);
+        var end = reader.Little(4);
+        var flags = reader.Little(2);
         return new LogEvent(
             type, time, serverId, end == 0 ? last.Position : end - size, end == 0 ? last : last with { Position = end }, (flags & Ignorable) != 0,
             reader.Rest);
@@ -150,7 +159,8 @@ internal static class LogReader
     private static IEnumerable<LogEvent> Unpack(LogEvent payload)
     {
         const int Compression = 2, Zstandard = 0, None = 255;
-        var (reader, compression) = (new ByteReader(payload.Body), (long)Zstandard);
+        var reader = new ByteReader(payload.Body);
+        var compression = (long)Zstandard;
         while (reader.Packed() is var field and not 0)
         {
             var value = new ByteReader(reader.Take(reader.Packed()));

@@ -21,7 +21,8 @@ internal static class StoredValues
         int[] groups = [whole % DigitsPerGroup, .. Enumerable.Repeat(DigitsPerGroup, fullGroups), scale % DigitsPerGroup];
         var bytes = reader.Take(groups.Sum(digits => BytesOfDigits[digits])).ToArray();
         var isNegative = ((bytes[0] ^= 0x80) & 0x80) != 0;
-        var (plain, text) = (new ByteReader(isNegative ? Array.ConvertAll(bytes, value => (byte)~value) : bytes), new StringBuilder());
+        var plain = new ByteReader(isNegative ? Array.ConvertAll(bytes, value => (byte)~value) : bytes);
+        var text = new StringBuilder();
         foreach (var digits in groups.Where(digits => digits > 0))
         {
             text.Append(plain.Big(BytesOfDigits[digits]).ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0'));
@@ -37,7 +38,8 @@ internal static class StoredValues
     /// <summary>Seconds since 1970 in UTC, where 0 is the zero date.</summary>
     public static string Timestamp(ByteReader reader, int digits)
     {
-        var (seconds, micros) = (reader.Big(4), Micros(reader.Big((digits + 1) / 2), digits));
+        var seconds = reader.Big(4);
+        var micros = Micros(reader.Big((digits + 1) / 2), digits);
         return seconds == 0 && micros == 0
             ? "0000-00-00 00:00:00" + Fraction(0, digits)
             : DateTime.UnixEpoch.AddSeconds(seconds).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + Fraction(micros, digits);

@@ -54,11 +54,15 @@ internal sealed class TableMap
     /// <summary>The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it concerns.</summary>
     public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
-        var (names, shapes, signs) = (Read(Part.Names), Read(Part.Shapes), Read(Part.Signs).Rest);
-        var (enums, labelSets) = (Read(Part.EnumLabels), Read(Part.SetLabels));
+        var names = Read(Part.Names);
+        var shapes = Read(Part.Shapes);
+        var signs = Read(Part.Signs).Rest;
+        var enums = Read(Part.EnumLabels);
+        var labelSets = Read(Part.SetLabels);
         var collations = Collations(Part.UsualCollation, Part.Collations);
         var labelCollations = Collations(Part.UsualLabelCollation, Part.LabelCollations);
-        var (columns, numbers) = (new List<Column>(), 0);
+        var columns = new List<Column>();
+        var numbers = 0;
         foreach (var stored in Stored)
         {
             var column = new Column(names.Text(names.Packed()), stored.Kind, stored.IsOptional) { Length = stored.Size, Scale = stored.Scale };
@@ -80,7 +84,8 @@ internal sealed class TableMap
                     break;
                 case ColumnKind.Enum or ColumnKind.Set:
                     var from = stored.Kind == ColumnKind.Enum ? enums : labelSets;
-                    var (labels, labelSet) = (new List<string>(), sets.NameOf(labelCollations()));
+                    var labels = new List<string>();
+                    var labelSet = sets.NameOf(labelCollations());
                     for (var count = from.Packed(); labels.Count < count;)
                     {
                         labels.Add(await sets.DecodeAsync(labelSet, from.Take(from.Packed()), cancellation));
@@ -100,7 +105,8 @@ internal sealed class TableMap
 
     private List<int> Numbers(Part part)
     {
-        var (reader, numbers) = (Read(part), new List<int>());
+        var reader = Read(part);
+        var numbers = new List<int>();
         while (!reader.IsAtEnd)
         {
             numbers.Add((int)reader.Packed());
@@ -114,7 +120,8 @@ internal sealed class TableMap
     /// </summary>
     private Func<int> Collations(Part usual, Part each)
     {
-        var (all, next) = (Read(each), 0);
+        var all = Read(each);
+        var next = 0;
         if (Numbers(usual) is not [var common, .. var rest])
         {
             return () => (int)all.Packed();

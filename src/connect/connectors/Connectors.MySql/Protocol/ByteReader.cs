@@ -26,7 +26,8 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
     /// <summary>A little-endian number without a sign. Eight bytes may fill the sign bit.</summary>
     public long Little(int length)
     {
-        var (span, value) = (Take(length), 0L);
+        var span = Take(length);
+        var value = 0L;
         for (var i = length - 1; i >= 0; i--)
         {
             value = (value << 8) | span.Span[i];

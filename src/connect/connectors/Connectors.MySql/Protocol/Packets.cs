@@ -37,7 +37,8 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
         do
         {
             await _input.ReadExactlyAsync(_header, cancellation);
-            (length, _sequence) = (_header[0] | (_header[1] << 8) | (_header[2] << 16), (byte)(_header[3] + 1));
+            length = _header[0] | (_header[1] << 8) | (_header[2] << 16);
+            _sequence = (byte)(_header[3] + 1);
             if (payload.Length + length > MaxBytes)
             {
                 throw new InvalidDataException($"A packet has more than {MaxBytes} bytes.");
@@ -47,7 +48,12 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
             await _input.ReadExactlyAsync(payload.AsMemory(payload.Length - length), cancellation);
         }
         while (length == Full);
-        return payload is [0xFF, ..] ? throw ServerException.Read(payload) : payload;
+        if (payload is [0xFF, ..])
+        {
+            throw ServerException.Read(payload);
+        }
+
+        return payload;
     }
 
     /// <summary>Whether a packet ends a list of columns, rows or events.</summary>

@@ -38,7 +38,8 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
 
         while (await packets.ReadAsync(cancellation) is var packet && !Packets.IsEnd(packet))
         {
-            var (reader, values) = (new ByteReader(packet), new string?[count]);
+            var reader = new ByteReader(packet);
+            var values = new string?[count];
             for (var i = 0; i < count; i++)
             {
                 values[i] = reader.Packed() is var length and >= 0 ? decode(i, reader.Take(length)) : null;

@@ -90,10 +90,15 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         return rest is "" or ['.', ..] ? $"0{rest}" : rest;
     }
 
-    private static long ReadLong(string text) =>
-        long.TryParse(text, CultureInfo.InvariantCulture, out var value)
-            ? value
-            : throw new DataException($"{text} is too large for an int64: {MySqlConfig.Unsigned}=precise can write it.");
+    private static long ReadLong(string text)
+    {
+        if (!long.TryParse(text, CultureInfo.InvariantCulture, out var value))
+        {
+            throw new DataException($"{text} is too large for an int64: {MySqlConfig.Unsigned}=precise can write it.");
+        }
+
+        return value;
+    }
 
     /// <summary>The id of the reference system, and then the well-known binary form, which the server keeps little-endian.</summary>
     private static Struct ReadShape(Schema schema, string text)

@@ -16,7 +16,8 @@ internal sealed class LoggedTable(
     /// <summary>A row with all columns: a bit for each that is null, and then the other values.</summary>
     public async ValueTask<string?[]> ReadAsync(ByteReader reader, CancellationToken cancellation)
     {
-        var (nulls, values) = (reader.Take((Width + 7) / 8), new string?[Width]);
+        var nulls = reader.Take((Width + 7) / 8);
+        var values = new string?[Width];
         for (var i = 0; i < Width; i++)
         {
             if ((nulls.Span[i / 8] & (1 << (i % 8))) == 0)
@@ -75,9 +76,14 @@ internal sealed class LoggedTable(
     private string LabelsOf(Column column, long bits) => string.Join(
         ',', Enumerable.Range(0, 64).Where(bit => ((bits >> bit) & 1) != 0).Select(bit => LabelOf(column, bit)).SkipWhile(label => label == ""));
 
-    private string LabelOf(Column column, int index) =>
-        column.Labels.ElementAtOrDefault(index) is { } label && !(column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal))
-            ? label
-            : throw new MissedChangesException(
+    private string LabelOf(Column column, int index)
+    {
+        if (column.Labels.ElementAtOrDefault(index) is not { } label || (column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal)))
+        {
+            throw new MissedChangesException(
                 $"the server's catalog does not show label {index + 1} of {name}.{column.Name} for certain. {TableHistory.Advice}");
+        }
+
+        return label;
+    }
 }

@@ -110,7 +110,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
 
     private Column ColumnOf(TableName table, string?[] row)
     {
-        var (kind, declared) = (KindOf(row[1]!) ?? throw new ConnectException($"{table}.{row[0]} has the unsupported type {row[1]}."), row[2]!);
+        var kind = KindOf(row[1]!) ?? throw new ConnectException($"{table}.{row[0]} has the unsupported type {row[1]}.");
+        var declared = row[2]!;
         var column = new Column(row[0]!, kind, row[3] == "YES")
         {
             IsUnsigned = kind < ColumnKind.Year && declared.Contains("unsigned", StringComparison.Ordinal),

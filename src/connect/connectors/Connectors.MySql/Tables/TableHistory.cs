@@ -54,7 +54,8 @@ internal sealed class TableHistory(
             return null;
         }
 
-        var (bytes, logged) = (map.Rest.ToArray(), new TableMap(name, map));
+        var bytes = map.Rest.ToArray();
+        var logged = new TableMap(name, map);
         _names.Add(name);
         if (!_known.TryGetValue(name, out var known))
         {
@@ -116,14 +117,20 @@ internal sealed class TableHistory(
         TableName name, TableMap map, TableDefinition? current, BinlogPosition at, BinlogPosition asOf, CancellationToken cancellation)
     {
         await ScanAsync(at, asOf, cancellation);
-        var reason = _ahead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name)) is var index and >= 0
+        var index = _ahead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name));
+        var reason = index >= 0
                 ? $"the table was changed later, before {_ahead[index].End}"
             : current is null ? "the table is gone, or the user may not read it"
             : map.Stored.Count < current.Columns.Count || map.Stored.Count > current.Columns.Count + current.MaxHiddenColumns
                 || current.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any()
                 ? "they differ from those that the server shows to the user"
             : null;
-        return reason is null ? current! : throw new MissedChangesException($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
+        if (reason is not null)
+        {
+            throw new MissedChangesException($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
+        }
+
+        return current!;
     }
 
     /// <summary>Reads ahead on another connection. No part of the log is scanned twice.</summary>

@@ -46,7 +46,8 @@ internal sealed class ChangeStream(
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         LogicalReplicationConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var (begin, timeUs) = (0u, 0L);
+        var begin = 0u;
+        var timeUs = 0L;
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
         await using var largeValues = new LargeValues(server, context);
         await using var chunks = new ChunkSource(
@@ -68,9 +69,9 @@ internal sealed class ChangeStream(
             {
                 case BeginMessage beginMessage:
                     SetWithinTransaction(true);
-                    (begin, timeUs, _count) = (
-                        beginMessage.TransactionXid,
-                        (beginMessage.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond, 0);
+                    begin = beginMessage.TransactionXid;
+                    timeUs = (beginMessage.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+                    _count = 0;
                     _transaction = new TransactionRecords(
                         settings, envelope,
                         string.Create(CultureInfo.InvariantCulture, $"{begin}:{(ulong)beginMessage.TransactionFinalLsn}"), timeUs);

@@ -68,7 +68,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
 
         var today = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
-        var (key, keyValues) = (Column.KeyOf(today), table.KeyValuesOf(values));
+        var key = Column.KeyOf(today);
+        var keyValues = table.KeyValuesOf(values);
         if (key.Count != keyValues.Length)
         {
             return "the table has another key by now";

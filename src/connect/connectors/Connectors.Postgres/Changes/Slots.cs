@@ -33,7 +33,8 @@ internal static class Slots
             return null;
         }
 
-        var (plugin, database) = (reader.IsDBNull(0) ? "none" : reader.GetString(0), reader.IsDBNull(1) ? "none" : reader.GetString(1));
+        var plugin = reader.IsDBNull(0) ? "none" : reader.GetString(0);
+        var database = reader.IsDBNull(1) ? "none" : reader.GetString(1);
         if (plugin != "pgoutput" || database != reader.GetString(4))
         {
             throw new ConnectException(

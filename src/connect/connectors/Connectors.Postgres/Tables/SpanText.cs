@@ -21,9 +21,12 @@ internal static partial class SpanText
     public static (int Years, int Months, int Days, long Hours, int Minutes, decimal Seconds) Interval(string text)
     {
         var match = IntervalParts().Match(text);
-        return match.Success
-            ? ((int)Part(1), (int)Part(2), (int)Part(3), (long)Part(4), (int)Part(5), Part(6))
-            : throw new DataException($"'{text}' is no interval.");
+        if (!match.Success)
+        {
+            throw new DataException($"'{text}' is no interval.");
+        }
+
+        return ((int)Part(1), (int)Part(2), (int)Part(3), (long)Part(4), (int)Part(5), Part(6));
 
         decimal Part(int group) =>
             match.Groups[group] is { Success: true } part

@@ -18,11 +18,17 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
         _ => NotInNames().Replace(schema.Name, "_"),
     };
 
-    protected override string FieldNameOf(Field field) => FieldName().IsMatch(field.Name)
-        ? field.Name
-        : throw new DataException(
-            $"Avro has no field '{field.Name}': names are made of letters, digits and _, and begin with no digit. "
-            + "The transform ReplaceField can rename it.");
+    protected override string FieldNameOf(Field field)
+    {
+        if (!FieldName().IsMatch(field.Name))
+        {
+            throw new DataException(
+                $"Avro has no field '{field.Name}': names are made of letters, digits and _, and begin with no digit. "
+                + "The transform ReplaceField can rename it.");
+        }
+
+        return field.Name;
+    }
 
     protected override void WriteType(Utf8JsonWriter json, Schema schema)
     {

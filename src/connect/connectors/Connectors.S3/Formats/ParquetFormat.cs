@@ -96,7 +96,8 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
                 footer.SetFieldIds([.. table.Stored.IdsOf(schema)]);
             }
 
-            var (count, began) = (0, 0L);
+            var count = 0;
+            var began = 0L;
             foreach (var values in rows.Values)
             {
                 row.Add((object?[])values!);

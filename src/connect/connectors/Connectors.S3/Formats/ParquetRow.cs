@@ -116,9 +116,15 @@ internal sealed class ParquetRow
         }
     }
 
-    private List<Node> FieldsOf(Schema schema) => schema.Fields.Count == 0
-        ? throw new DataException($"Parquet has no place for a struct without fields: {schema}.")
-        : [.. schema.Fields.Select(field => NodeOf(field.Name, field.Schema, field.Schema.IsOptional))];
+    private List<Node> FieldsOf(Schema schema)
+    {
+        if (schema.Fields.Count == 0)
+        {
+            throw new DataException($"Parquet has no place for a struct without fields: {schema}.");
+        }
+
+        return [.. schema.Fields.Select(field => NodeOf(field.Name, field.Schema, field.Schema.IsOptional))];
+    }
 
     private Node NodeOf(string name, Schema schema, bool isOptional)
     {
@@ -131,8 +137,8 @@ internal sealed class ParquetRow
                 var item = NodeOf("element", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
                 return new Node(new ListField(name, item.Field), null, [item]);
             case SchemaType.Map:
-                var (key, value) = (
-                    NodeOf("key", schema.KeySchema!, isOptional: false), NodeOf("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional));
+                var key = NodeOf("key", schema.KeySchema!, isOptional: false);
+                var value = NodeOf("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
                 return new Node(new MapField(name, key.Field, value.Field), null, [key, value]);
         }
 

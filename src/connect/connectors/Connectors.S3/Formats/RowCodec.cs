@@ -229,7 +229,8 @@ internal static class RowCodec
     private static void PutNumber(IBufferWriter<byte> to, long number)
     {
         var span = to.GetSpan(10);
-        var (count, rest) = (0, (ulong)number);
+        var count = 0;
+        var rest = (ulong)number;
         for (; rest > 0x7F; rest >>= 7)
         {
             span[count++] = (byte)(rest | 0x80);

@@ -140,7 +140,8 @@ internal static class SchemaGuess
         foreach (var (key, item) in map)
         {
             // The schema for an Iceberg table lacks the fields whose type is not known yet.
-            if (schema.IndexOf((string)key) is var index and >= 0)
+            var index = schema.IndexOf((string)key);
+            if (index >= 0)
             {
                 values[index] = Fit(schema.Fields[index].Schema, item);
             }

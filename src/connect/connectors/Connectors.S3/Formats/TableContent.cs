@@ -45,9 +45,12 @@ internal abstract class TableContent : ObjectContent
             return;
         }
 
-        var guessed = _given is null
-            ? SchemaGuess.Widen(_guessed, value, KeepsDigits)
-            : throw new DataException("The value has no schema, and those before it in the same object have one.");
+        if (_given is not null)
+        {
+            throw new DataException("The value has no schema, and those before it in the same object have one.");
+        }
+
+        var guessed = SchemaGuess.Widen(_guessed, value, KeepsDigits);
         RowCodec.Write(to, null, value, this);
         if (!ReferenceEquals(guessed, _guessed))
         {

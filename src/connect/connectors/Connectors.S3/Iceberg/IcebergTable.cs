@@ -100,7 +100,9 @@ internal sealed class IcebergTable(TableFolder folder)
     private async Task<(TableVersion Next, List<string> Written)> PrepareAsync(
         TableVersion version, TableChange change, CancellationToken cancellation)
     {
-        var (snapshot, sequence, written) = (Random.Shared.NextInt64(1, long.MaxValue), version.Number + 1, new List<string>());
+        var snapshot = Random.Shared.NextInt64(1, long.MaxValue);
+        var sequence = version.Number + 1;
+        var written = new List<string>();
         var manifests = version.ManifestList is { } list ? Manifests.ReadList(await folder.ReadAsync(list, cancellation)).ToList() : [];
         if (change.Files.Count > 0)
         {

@@ -64,11 +64,13 @@ internal sealed class PartitionFeed(IcebergTables tables)
     {
         foreach (var ofTopic in objects.Where(openObject => openObject.File is not null).GroupBy(openObject => openObject.Topic))
         {
-            var (progress, files) = (_ofTopics[ofTopic.Key], ofTopic.Select(openObject => openObject.File!).ToList());
+            var progress = _ofTopics[ofTopic.Key];
+            var files = ofTopic.Select(openObject => openObject.File!).ToList();
             var mark = new Mark(ofTopic.Max(openObject => openObject.LastOffset) + 1, progress.LatestMs,
                 files[0].Name[(files[0].Name.LastIndexOf('/') + 1)..]);
             await tables[ofTopic.Key].CommitAsync(files, _partition, progress.Stored, mark, cancellation);
-            (progress.Stored, progress.SkipsBelow) = (mark, mark.Next);
+            progress.Stored = mark;
+            progress.SkipsBelow = mark.Next;
         }
     }
 

@@ -90,9 +90,15 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
     private async Task<TableVersion?> FindAsync(long number, CancellationToken cancellation) =>
         await bucket.FindAsync(NameOf(number), cancellation) is { } file ? TableVersion.Read(number, file.Bytes, Location) : null;
 
-    private long NumberOf(ObjectText hint) => long.TryParse(hint.Bytes, CultureInfo.InvariantCulture, out var number) && number > 0
-        ? number
-        : throw new ConnectException($"{AddressOf(Hint)} has no number of a version.");
+    private long NumberOf(ObjectText hint)
+    {
+        if (!long.TryParse(hint.Bytes, CultureInfo.InvariantCulture, out var number) || number <= 0)
+        {
+            throw new ConnectException($"{AddressOf(Hint)} has no number of a version.");
+        }
+
+        return number;
+    }
 
     private string NameOf(long number) => $"{folder}/metadata/v{number}.metadata.json";
 

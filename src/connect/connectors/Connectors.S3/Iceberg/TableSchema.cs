@@ -51,7 +51,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// <exception cref="DataException">A column has another type, or a new column would make the table unreadable.</exception>
     public TableSchema With(Schema file, int? settled = null)
     {
-        var (root, last) = (_root.DeepClone().AsObject(), lastId);
+        var root = _root.DeepClone().AsObject();
+        var last = lastId;
         MergeFields(root, file, "");
         if (last > lastId && ColumnNames.FindProblem(ColumnsOf(root, []), lastId) is { } problem)
         {
@@ -61,8 +62,15 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
         return JsonNode.DeepEquals(root, _root) ? this : new TableSchema(root["fields"]!.DeepClone().AsArray(), last);
 
-        int NextId() =>
-            ++last <= MaxIds ? last : throw new DataException($"The table would have more than {MaxIds} columns, nested ones included.");
+        int NextId()
+        {
+            if (++last > MaxIds)
+            {
+                throw new DataException($"The table would have more than {MaxIds} columns, nested ones included.");
+            }
+
+            return last;
+        }
 
         void MergeFields(JsonObject type, Schema schema, string path)
         {
@@ -81,7 +89,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
         void Merge(JsonObject owner, string key, int id, Schema schema, string path)
         {
-            var (kept, wanted) = (NameOf(owner[key]), NameOf(schema));
+            var kept = NameOf(owner[key]);
+            var wanted = NameOf(schema);
             switch (kept, wanted)
             {
                 case (null, "struct"):

@@ -29,7 +29,8 @@ internal sealed class TableVersion
 
     private TableVersion(long number, JsonObject json)
     {
-        (Number, _json) = (number, json);
+        Number = number;
+        _json = json;
         Schema = Last("schemas") is { } schema
             ? new TableSchema(schema["fields"]!.DeepClone().AsArray(), (int)json["last-column-id"]!)
             : TableSchema.Empty;
@@ -66,11 +67,14 @@ internal sealed class TableVersion
         try
         {
             var json = JsonNode.Parse(file, documentOptions: ReaderOptions) as JsonObject;
-            return (string?)json?["properties"]?[NumberKey] == $"{number}" && (string?)json!["location"] == location
-                ? new TableVersion(number, json)
-                : throw new ConnectException(
+            if ((string?)json?["properties"]?[NumberKey] != $"{number}" || (string?)json!["location"] != location)
+            {
+                throw new ConnectException(
                     $"Another program has written version {number} of the table {location}, or has copied it there. The connector must be the only "
                     + $"writer of its tables. Another {IcebergConfig.Folder} begins new ones.");
+            }
+
+            return new TableVersion(number, json);
         }
         catch (JsonException e)
         {
@@ -93,7 +97,9 @@ internal sealed class TableVersion
     public TableVersion Append(long snapshot, string manifestList, TableChange change, long nowMs)
     {
         var (schema, files, progress) = change;
-        var (json, parent, number) = (_json.DeepClone().AsObject(), Last("snapshots"), Number + 1);
+        var json = _json.DeepClone().AsObject();
+        var parent = Last("snapshots");
+        var number = Number + 1;
         // Readers refuse a history that goes back in time, and the clocks of two nodes may differ.
         nowMs = Math.Max(nowMs, (long?)parent?["timestamp-ms"] ?? 0);
         var summary = new JsonObject { ["operation"] = "append" };
@@ -114,7 +120,8 @@ internal sealed class TableVersion
             added["parent-snapshot-id"] = (long)parent["snapshot-id"]!;
         }
 
-        var (snapshots, schemas) = (json["snapshots"]!.AsArray(), json["schemas"]!.AsArray());
+        var snapshots = json["snapshots"]!.AsArray();
+        var schemas = json["schemas"]!.AsArray();
         snapshots.Add(added);
         snapshots.RemoveRange(0, Math.Max(0, snapshots.Count - Snapshots));
         if (schema != Schema)

@@ -51,9 +51,11 @@ internal sealed class FieldPartitioner : FolderPartitioner
     private readonly string _between;
 
     /// <exception cref="ConfigException">No field is named.</exception>
-    public FieldPartitioner(IReadOnlyList<string> fields, string between) =>
-        (_fields, _between) = (
-            fields.Count > 0 ? fields : throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}."), between);
+    public FieldPartitioner(IReadOnlyList<string> fields, string between)
+    {
+        _fields = fields.Count > 0 ? fields : throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}.");
+        _between = between;
+    }
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time) =>
         string.Join(_between, _fields.Select(field => $"{field}={TextOf(field, RecordFields.Find(record.Value, field))}"));

@@ -46,9 +46,12 @@ internal sealed class ObjectNames(ConfigValues config)
         }
 
         // Refuse segments of one or two dots, which would be resolved as relative paths in the URL.
-        return name.Split('/').Any(part => part is "." or "..") || name.Any(char.IsControl)
-            ? throw new DataException($"No object can have the name {name}")
-            : name;
+        if (name.Split('/').Any(part => part is "." or "..") || name.Any(char.IsControl))
+        {
+            throw new DataException($"No object can have the name {name}");
+        }
+
+        return name;
     }
 
     private string Join(SinkRecord record, string folder)

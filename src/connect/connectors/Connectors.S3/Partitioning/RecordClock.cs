@@ -55,8 +55,14 @@ internal sealed class RecordClock(TimeSource source, string field)
             $"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),
     };
 
-    private DateTimeOffset FromMs(long ms) => ms >= First && ms <= Last
-        ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
-        : throw new DataException(
-            $"The field '{field}' has {ms.ToString(CultureInfo.InvariantCulture)}, which is no time in milliseconds since 1970.");
+    private DateTimeOffset FromMs(long ms)
+    {
+        if (ms < First || ms > Last)
+        {
+            throw new DataException(
+                $"The field '{field}' has {ms.ToString(CultureInfo.InvariantCulture)}, which is no time in milliseconds since 1970.");
+        }
+
+        return DateTimeOffset.FromUnixTimeMilliseconds(ms);
+    }
 }

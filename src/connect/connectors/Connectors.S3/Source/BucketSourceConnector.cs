@@ -18,7 +18,11 @@ public abstract class BucketSourceConnector : SourceConnector
     private readonly StoreKind _kind;
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
-    private protected BucketSourceConnector(StoreKind kind) => (_kind, Config) = (kind, SourceConfig.Definition(kind));
+    private protected BucketSourceConnector(StoreKind kind)
+    {
+        _kind = kind;
+        Config = SourceConfig.Definition(kind);
+    }
 
     public override ConfigDefinition Config { get; }
 

@@ -22,7 +22,8 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var (records, max) = (new List<SourceRecord>(), _config.GetInt(SourceConfig.BatchSize));
+        var records = new List<SourceRecord>();
+        var max = _config.GetInt(SourceConfig.BatchSize);
         while (records.Count == 0 && (_records ??= await OpenNextAsync(cancellation)) is { } open)
         {
             while (records.Count < max && await open.MoveNextAsync())
@@ -87,7 +88,9 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     private async IAsyncEnumerable<SourceRecord> RecordsOf(SinkObject stored, ObjectCopy copy)
     {
         using var owned = copy;
-        var (partition, position, number) = (ReadPosition.PartitionOf(stored.Series), _plan.Positions[stored.Series], stored.Offset);
+        var partition = ReadPosition.PartitionOf(stored.Series);
+        var position = _plan.Positions[stored.Series];
+        var number = stored.Offset;
 
         // A value that holds the separator counts as several, so the count of one object of bytes says nothing about the records of the next.
         if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)

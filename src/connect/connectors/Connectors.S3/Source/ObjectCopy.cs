@@ -78,8 +78,15 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
         }
     }
 
-    private static async ValueTask<SchemaAndValue> NextOfAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part) =>
-        await MoveAsync(reader, part) ? reader.Current : throw Damaged(part, "It has fewer records than the object that it belongs to.");
+    private static async ValueTask<SchemaAndValue> NextOfAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
+    {
+        if (!await MoveAsync(reader, part))
+        {
+            throw Damaged(part, "It has fewer records than the object that it belongs to.");
+        }
+
+        return reader.Current;
+    }
 
     private static ConnectException Damaged(SinkObjectPart part, string reason, Exception? cause = null) =>
         new($"The object {part.Listed.Name} cannot be read: {reason} Replace or delete it to go on.", cause);
@@ -91,16 +98,20 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
         _ => throw Damaged(part, $"A record has no field '{name}'."),
     };
 
-    private static List<Header> HeadersOf(object? value, SinkObjectPart part) =>
-        (value as IReadOnlyList<object?> ?? FieldOf(value, "headers", part).Value) is IReadOnlyList<object?> list
-            ?
-            [
-                .. list.Select(item => new Header(
-                    FieldOf(item, "key", part).Value as string ?? throw Damaged(part, "A header has no name."),
-                    Schema.String.Optional(),
-                    FieldOf(item, "value", part).Value))
-            ]
-            : throw Damaged(part, "A record has no list of headers.");
+    private static List<Header> HeadersOf(object? value, SinkObjectPart part)
+    {
+        if ((value as IReadOnlyList<object?> ?? FieldOf(value, "headers", part).Value) is not IReadOnlyList<object?> list)
+        {
+            throw Damaged(part, "A record has no list of headers.");
+        }
+
+        return [
+            .. list.Select(item => new Header(
+                FieldOf(item, "key", part).Value as string ?? throw Damaged(part, "A header has no name."),
+                Schema.String.Optional(),
+                FieldOf(item, "value", part).Value))
+        ];
+    }
 
     /// <summary>A separator within a key or a value would shift all that follow, so this comes before the first record.</summary>
     private async Task CheckCountsAsync(ISourceTaskContext context, ConfigValues config)

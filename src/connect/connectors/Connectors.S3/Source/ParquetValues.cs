@@ -84,7 +84,8 @@ internal static class ParquetValues
                 var item = NodeOf(list.Item, definition + 1, repetition + 1);
                 return new Node(Schema.OfArray(item.Schema) with { IsOptional = field.IsNullable }, definition, repetition, [item], item.Columns);
             case MapField map:
-                var (key, value) = (NodeOf(map.Key, definition + 1, repetition + 1), NodeOf(map.Value, definition + 1, repetition + 1));
+                var key = NodeOf(map.Key, definition + 1, repetition + 1);
+                var value = NodeOf(map.Value, definition + 1, repetition + 1);
                 var schema = Schema.OfMap(key.Schema with { IsOptional = false }, value.Schema) with { IsOptional = field.IsNullable };
                 return new Node(schema, definition, repetition, [key, value], [.. key.Columns, .. value.Columns]);
             case DataField data when data.MaxDefinitionLevel == definition && data.MaxRepetitionLevel == repetition && ColumnOf(data) is { } column:
@@ -152,7 +153,11 @@ internal static class ParquetValues
         public override async Task LoadAsync(ParquetRowGroupReader group)
         {
             var count = group.GetMetadata(place)!.MetaData!.NumValues;
-            (_values, _definitions, _repetitions, _entry, _value) = (new T[count], new int[count], new int[count], 0, 0);
+            _values = new T[count];
+            _definitions = new int[count];
+            _repetitions = new int[count];
+            _entry = 0;
+            _value = 0;
             await group.ReadRawAsync<T>(
                 place, _values, LevelsOf(_definitions, place.MaxDefinitionLevel), LevelsOf(_repetitions, place.MaxRepetitionLevel));
         }

@@ -27,7 +27,8 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     {
         var unread = (await ListAsync(cancellation)).Where(IsUnread);
         var newest = unread.GroupBy(PartitionOf).ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
-        var (next, waitNotice) = (new List<SinkObject>(), default(string));
+        var next = new List<SinkObject>();
+        var waitNotice = default(string);
         // A listing is not atomic: it may show an object and miss an earlier one. So list again, and read only as far as the first listing went.
         foreach (var partition in newest.Count == 0 ? [] : (await ListAsync(cancellation)).GroupBy(PartitionOf))
         {

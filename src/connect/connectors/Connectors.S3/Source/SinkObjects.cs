@@ -48,12 +48,14 @@ internal sealed class SinkObjects
             (_endings[bytes], _endings[$"{bytes}.gz"]) = ((FormatConfig.Bytes, false), (FormatConfig.Bytes, true));
         }
 
-        var (top, between) = (config.GetString(SinkConfig.TopicsDir).Trim(), config.GetString(SinkConfig.DirectoryDelimiter));
+        var top = config.GetString(SinkConfig.TopicsDir).Trim();
+        var between = config.GetString(SinkConfig.DirectoryDelimiter);
         top = top.Length == 0 ? "" : top + between;
         _topics = config.GetList(SourceConfig.Topics);
         Prefixes = _topics.Count > 0 ? [.. _topics.Distinct().Select(topic => top + topic + between)] : [top];
         _tombstones = between + config.GetString(SinkConfig.TombstoneFolder) + between;
-        var (inPath, inName) = (Regex.Escape(between), Regex.Escape(config.GetString(SinkConfig.FileDelimiter)));
+        var inPath = Regex.Escape(between);
+        var inName = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
 
         // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a transform has renamed it.
         var folder = $@"((?<topic>[A-Za-z0-9._-]+){inPath}.*{inPath}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){inPath}.*)";
@@ -69,7 +71,8 @@ internal sealed class SinkObjects
     /// <returns>The objects in the order of their offsets, and those whose names are none of the sink's.</returns>
     public (List<SinkObject> Objects, List<ListedObject> Others) In(IEnumerable<ListedObject> listing)
     {
-        var (found, others) = (new Dictionary<(string, long), SinkObject>(), new List<ListedObject>());
+        var found = new Dictionary<(string, long), SinkObject>();
+        var others = new List<ListedObject>();
         // Where a sink has written the same records again in another format, the newer object counts. Folders are listed without bytes.
         foreach (var listed in listing.Where(listedObject => listedObject.Size > 0).OrderBy(listedObject => listedObject.Written))
         {
@@ -79,7 +82,8 @@ internal sealed class SinkObjects
                 continue;
             }
 
-            var (series, offset) = (name["series"].Value, long.Parse(name["offset"].ValueSpan, CultureInfo.InvariantCulture));
+            var series = name["series"].Value;
+            var offset = long.Parse(name["offset"].ValueSpan, CultureInfo.InvariantCulture);
             var stored = found.GetValueOrDefault((series, offset)) ?? new SinkObject(
                 name["topic"].Value, int.Parse(name["partition"].ValueSpan, CultureInfo.InvariantCulture), series, offset, null, null, null);
             var (format, isGzip) = _endings[name["ending"].Value];

@@ -48,7 +48,9 @@ internal static class StreamValues
     /// <returns>Each piece is valid until the next one is asked for.</returns>
     private static IEnumerable<ReadOnlyMemory<byte>> PiecesOf(Stream content, byte[] separator)
     {
-        var (buffer, start, end) = (new byte[StagingArea.BlockBytes], 0, 0);
+        var buffer = new byte[StagingArea.BlockBytes];
+        var start = 0;
+        var end = 0;
         while (true)
         {
             while (buffer.AsSpan(start..end).IndexOf(separator) is var length and >= 0)

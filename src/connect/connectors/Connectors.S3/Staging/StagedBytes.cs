@@ -25,7 +25,8 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
             if (_tailLength == StagingArea.BlockBytes)
             {
                 _blocks.Add(area.Keep(_tail!));
-                (_tail, _tailLength) = (null, 0);
+                _tail = null;
+                _tailLength = 0;
             }
         }
     }
@@ -44,7 +45,8 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         if (_tail is not null)
         {
             ArrayPool<byte>.Shared.Return(_tail);
-            (_tail, _tailLength) = (null, 0);
+            _tail = null;
+            _tailLength = 0;
         }
     }
 
@@ -68,7 +70,8 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
 
     private int Read(long at, Span<byte> into)
     {
-        var (index, offset) = ((int)(at / StagingArea.BlockBytes), (int)(at % StagingArea.BlockBytes));
+        var index = (int)(at / StagingArea.BlockBytes);
+        var offset = (int)(at % StagingArea.BlockBytes);
         if (index < _blocks.Count)
         {
             return area.Read(_blocks[index], offset, into);

@@ -35,9 +35,12 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         var names = new S3SettingNames(
             StoreConfig.Bucket, Url, StoreConfig.Region, $"set {StoreConfig.KeyId} and {StoreConfig.Secret}",
             reads ? "s3:ListBucket and s3:GetObject" : "s3:PutObject and s3:AbortMultipartUpload");
-        return settings.KeyId is null == settings.Secret is null
-            ? new S3Bucket(Complete(settings, config), names)
-            : throw new ConfigException($"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
+        if (settings.KeyId is null != settings.Secret is null)
+        {
+            throw new ConfigException($"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
+        }
+
+        return new S3Bucket(Complete(settings, config), names);
     }
 
     protected override IEnumerable<ConfigKey> OwnKeys() => StoreConfig.Keys();

@@ -34,7 +34,8 @@ internal sealed class EventRecords(
             return [Make(payload, name, "created", null, TimeOf(payload, "CreatedDate"), offset)];
         }
 
-        var (entity, change) = (header.GetProperty("entityName").GetString()!, header.GetProperty("changeType").GetString()!);
+        var entity = header.GetProperty("entityName").GetString()!;
+        var change = header.GetProperty("changeType").GetString()!;
         if (entities.Count > 0 && !entities.Contains(entity, StringComparer.OrdinalIgnoreCase))
         {
             return [];

@@ -19,7 +19,9 @@ internal sealed class RecordReader
     /// <exception cref="ConnectException">The type lacks what is needed.</exception>
     public RecordReader(ConfigValues config, ObjectType type, IReadOnlyDictionary<string, object?> partition)
     {
-        (_config, _type, _partition) = (config, type, partition);
+        _config = config;
+        _type = type;
+        _partition = partition;
         var named = config.GetList(QueryKeys.Fields).Where(text => text.Length > 0).ToList();
         _fields = named.Count == 0
             ? [.. type.Fields.Where(field => field.IsQueryable)]

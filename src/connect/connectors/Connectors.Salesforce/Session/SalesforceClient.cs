@@ -22,7 +22,9 @@ internal sealed class SalesforceClient : IDisposable
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public SalesforceClient(ConfigValues config)
     {
-        (_login, _timeout, _wantedVersion) = (Login.From(config), config.GetMs(SalesforceKeys.Timeout), config.GetString(SalesforceKeys.Version));
+        _login = Login.From(config);
+        _timeout = config.GetMs(SalesforceKeys.Timeout);
+        _wantedVersion = config.GetString(SalesforceKeys.Version);
         var proxy = config.Find(SalesforceKeys.Proxy) is { Length: > 0 } address ? new WebProxy($"http://{address}") : null;
         var handler = new SocketsHttpHandler
         {

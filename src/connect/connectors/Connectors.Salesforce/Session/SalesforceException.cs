@@ -29,7 +29,8 @@ internal sealed class SalesforceException(int status, string code, string messag
     /// <param name="body">A list of errors, an error of OAuth, or anything else.</param>
     public static SalesforceException From(HttpResponseMessage response, string body)
     {
-        var (status, retryAfter) = ((int)response.StatusCode, HttpRetry.RetryAfterOf(response));
+        var status = (int)response.StatusCode;
+        var retryAfter = HttpRetry.RetryAfterOf(response);
         try
         {
             using var json = JsonDocument.Parse(body);

@@ -107,8 +107,13 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     private static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NumberOf(value.GetRawText()) : value.ToString();
 
     /// <summary>Normalizes a number, so that 1 and 1.0 are equal.</summary>
-    private static string NumberOf(string text) =>
-        double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number)
-            ? number.ToString("R", System.Globalization.CultureInfo.InvariantCulture)
-            : throw new BatchRejectedException($"'{text}' is no number.");
+    private static string NumberOf(string text)
+    {
+        if (!double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number))
+        {
+            throw new BatchRejectedException($"'{text}' is no number.");
+        }
+
+        return number.ToString("R", System.Globalization.CultureInfo.InvariantCulture);
+    }
 }

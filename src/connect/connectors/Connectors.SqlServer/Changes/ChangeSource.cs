@@ -53,7 +53,8 @@ internal sealed class ChangeSource(
     /// <summary>The connection ends with the sequence of <see cref="ReadAsync"/>.</summary>
     public ValueTask DisposeAsync()
     {
-        (_position, _stream) = (_stream?.Position ?? _position, null);
+        _position = _stream?.Position ?? _position;
+        _stream = null;
         return ValueTask.CompletedTask;
     }
 
@@ -90,7 +91,8 @@ internal sealed class ChangeSource(
                 yield return record;
             }
 
-            (_hasSnapshot, _position) = (true, next);
+            _hasSnapshot = true;
+            _position = next;
         }
 
         if (settings.Snapshot == "initial_only" || context.IsPreview)
@@ -117,7 +119,8 @@ internal sealed class ChangeSource(
         }
 
         _reported = captures;
-        var (left, tables) = (captures.Uncaptured, captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured));
+        var left = captures.Uncaptured;
+        var tables = captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured);
         var unused = settings.FindUnused([.. tables.Select(table => (table.Schema, table.Name))]);
         context.ReportStatus("tables", unused.Count == 0 ? null : $"No table that the user may read matches {string.Join(", ", unused)}.");
         context.ReportStatus(

@@ -91,7 +91,8 @@ internal sealed class ChangeStream(
                     yield return mark;
                 }
 
-                (Position, open) = (after, null);
+                Position = after;
+                open = null;
             }
 
             if (!hasChange)

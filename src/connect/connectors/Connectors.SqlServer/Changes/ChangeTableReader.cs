@@ -23,7 +23,8 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
 
     public async Task FetchAsync(CancellationToken cancellation)
     {
-        var (limit, count) = (Math.Max(pageRows, 2), 0);
+        var limit = Math.Max(pageRows, 2);
+        var count = 0;
         (string, object)[] parameters =
         [
             ("@lsn", _fetched.Commit), ("@command", _fetched.Command), ("@sequence", _fetched.Sequence), ("@operation", _fetched.Operation),
@@ -32,7 +33,8 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
         await foreach (var row in session.ReadAsync(Statement(), parameters, cancellation))
         {
             _rows.Enqueue(row);
-            (_fetched, count) = (PlaceOf(row), count + 1);
+            _fetched = PlaceOf(row);
+            count = count + 1;
         }
 
         _isAtEnd = count < limit;
@@ -46,13 +48,16 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
             return null;
         }
 
-        var (place, values) = (PlaceOf(row), ValuesOf(row));
+        var place = PlaceOf(row);
+        var values = ValuesOf(row);
         string?[]? old = null;
         if (place.Operation == ChangePosition.BeforeUpdate && _rows.TryDequeue(out var after)
             && PlaceOf(after) is { Operation: ChangePosition.AfterUpdate } end
             && end.Commit == place.Commit)
         {
-            (place, old, values) = (end, values, ValuesOf(after));
+            place = end;
+            old = values;
+            values = ValuesOf(after);
             var flag = Head + values.Length;
             foreach (var (index, column) in shape.Columns.Index().Where(entry => entry.Item.IsLarge))
             {
@@ -73,9 +78,15 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
 
     private string?[] ValuesOf(string?[] row) => row[Head..(Head + shape.Columns.Count)];
 
-    private ChangePosition PlaceOf(string?[] row) => row[1] is null
-        ? throw new ConnectException($"cdc.{instance.ChangeTable} has rows without __$command_id, from a server before 2016. Their order is unknown.")
-        : new ChangePosition(Lsn.Parse(row[0]!), Catalog.Number(row[1]), Lsn.Parse(row[2]!), Catalog.Number(row[3]));
+    private ChangePosition PlaceOf(string?[] row)
+    {
+        if (row[1] is null)
+        {
+            throw new ConnectException($"cdc.{instance.ChangeTable} has rows without __$command_id, from a server before 2016. Their order is unknown.");
+        }
+
+        return new ChangePosition(Lsn.Parse(row[0]!), Catalog.Number(row[1]), Lsn.Parse(row[2]!), Catalog.Number(row[3]));
+    }
 
     private string Statement()
     {

@@ -18,9 +18,15 @@ internal readonly record struct Lsn(UInt128 Value)
 
     /// <param name="text">Twenty hexadecimal digits, with or without colons.</param>
     /// <exception cref="FormatException">It is something else.</exception>
-    public static Lsn Parse(string text) => text.Replace(":", "", StringComparison.Ordinal) is { Length: 2 * Length } digits
-        ? new Lsn(UInt128.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))
-        : throw new FormatException($"'{text}' is no log sequence number such as 00000027:00000758:0005.");
+    public static Lsn Parse(string text)
+    {
+        if (text.Replace(":", "", StringComparison.Ordinal) is not { Length: 2 * Length } digits)
+        {
+            throw new FormatException($"'{text}' is no log sequence number such as 00000027:00000758:0005.");
+        }
+
+        return new Lsn(UInt128.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
+    }
 
     public byte[] ToBytes()
     {

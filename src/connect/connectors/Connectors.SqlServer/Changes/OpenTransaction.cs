@@ -11,7 +11,9 @@ internal sealed class OpenTransaction
     /// <param name="zone">How far the server's clock is ahead of UTC.</param>
     public OpenTransaction(SqlServerSettings settings, Envelope envelope, Change first, TimeSpan zone)
     {
-        (_settings, _envelope, Commit) = (settings, envelope, first.Place.Commit);
+        _settings = settings;
+        _envelope = envelope;
+        Commit = first.Place.Commit;
         _timeUs = first.Committed is { } time ? (long)(time - zone).Count(TimeSpan.TicksPerMicrosecond) : Envelope.NowUs;
         Records = new TransactionRecords(settings, envelope, Commit.ToString(), _timeUs);
     }
@@ -27,7 +29,8 @@ internal sealed class OpenTransaction
     /// <returns>Nothing for an operation that is skipped.</returns>
     public IReadOnlyList<SourceRecord> Add(Change change, IReadOnlyDictionary<string, object?> offset)
     {
-        (Serial, _sequence) = ((change.Place.Sequence == _sequence ? Serial : 0) + (change.Old is null ? 1 : 2), change.Place.Sequence);
+        Serial = (change.Place.Sequence == _sequence ? Serial : 0) + (change.Old is null ? 1 : 2);
+        _sequence = change.Place.Sequence;
         var source = new Origin("false", _timeUs, Commit, _sequence, Serial).ToSource(_envelope, _settings, change.Table);
         return change.Place.Operation switch
         {

@@ -81,7 +81,8 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
 
     public async Task<Captures> ListAsync(CancellationToken cancellation)
     {
-        var (instances, uncaptured) = (new List<CaptureInstance>(), new List<SourceTable>());
+        var instances = new List<CaptureInstance>();
+        var uncaptured = new List<SourceTable>();
         foreach (var row in (await QueryAsync(TablesSql, [], cancellation)).Where(row => settings.HasTable(row[1]!, row[2]!)))
         {
             var table = new SourceTable(Number(row[0]), row[1]!, row[2]!);
@@ -120,9 +121,12 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         }
 
         var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!)).Select(ColumnOf).ToList();
-        return keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing
-            ? throw new ConnectException($"The column {missing} of the primary key of {table} is computed, or not captured.")
-            : new TableShape(settings, table, columns, keys);
+        if (keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing)
+        {
+            throw new ConnectException($"The column {missing} of the primary key of {table} is computed, or not captured.");
+        }
+
+        return new TableShape(settings, table, columns, keys);
 
         Column ColumnOf(string?[] row)
         {

@@ -19,7 +19,8 @@ internal sealed class TableShape
     /// <param name="keys">The names of the primary key's columns, in its order.</param>
     public TableShape(SqlServerSettings settings, SourceTable table, IReadOnlyList<Column> columns, IReadOnlyList<string> keys)
     {
-        (Columns, _types) = (columns, new ColumnTypes(settings));
+        Columns = columns;
+        _types = new ColumnTypes(settings);
         Key = [.. keys.Select(key => columns.Single(column => column.Name == key))];
         var captured =
             columns.Select((column, at) => new CapturedColumn(column.Name, at, _types.Of(column.Type), column.IsOptional, column.Default)).ToList();

@@ -84,7 +84,8 @@ internal static class Framing
     {
         Span<byte> start = stackalloc byte[(int)Math.Min(buffer.Length, MaxPrefixLength + 1)];
         buffer.Slice(0, start.Length).CopyTo(start);
-        (prefix, length) = (0, 0);
+        prefix = 0;
+        length = 0;
         if (start[0] is < (byte)'1' or > (byte)'9')
         {
             return false;

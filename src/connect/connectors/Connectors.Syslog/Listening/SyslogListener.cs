@@ -39,7 +39,9 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     /// <exception cref="ConnectException">The port cannot be bound.</exception>
     public SyslogListener(IPEndPoint address, bool isStream, SslServerAuthenticationOptions? tls, ReceivedMessages messages, IPluginContext context)
     {
-        (_messages, _tls, _context) = (messages, tls, context);
+        _messages = messages;
+        _tls = tls;
+        _context = context;
         _socket = new Socket(address.AddressFamily, isStream ? SocketType.Stream : SocketType.Dgram, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
         try
         {

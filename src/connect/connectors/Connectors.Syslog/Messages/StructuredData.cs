@@ -36,7 +36,8 @@ internal static class StructuredData
             read[id] = values;
         }
 
-        (at, elements) = (i, read);
+        at = i;
+        elements = read;
         return read.Count > 0;
     }
 

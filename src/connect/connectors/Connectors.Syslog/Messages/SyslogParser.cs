@@ -108,18 +108,21 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         string? host = null;
         if (BsdTime().Match(raw, at) is { Success: true } bsd && TimeOf(bsd, received) is { } found)
         {
-            (date, at) = (found, bsd.Index + bsd.Length);
+            date = found;
+            at = bsd.Index + bsd.Length;
             host = bsd.Groups["origin"] is { Success: true } origin ? origin.Value : null;
         }
         else if (IsoTime().Match(raw, at) is { Success: true } iso && TimeOf(iso.Groups["time"].Value) is { } other)
         {
-            (date, at) = (other, iso.Index + iso.Length);
+            date = other;
+            at = iso.Index + iso.Length;
         }
 
         // The next word is a host only after a time, and only if it is not the tag.
         if (date is not null && host is null && HostName().Match(raw, at) is { Success: true } name)
         {
-            (host, at) = (name.Groups[1].Value, name.Index + name.Length);
+            host = name.Groups[1].Value;
+            at = name.Index + name.Length;
         }
 
         var text = raw[at..].TrimStart(' ');
