@@ -230,8 +230,15 @@ internal sealed class ClientSettings
     private static ValueTask<string> RequireLoginAsync(CancellationToken cancellation) => throw new LoginRefusedException(
         "There is no login for these brokers. Run 'milena login' with the same options, or set sasl.oauthbearer.token.endpoint.url.");
 
-    private static bool Flag(string key, string value) =>
-        bool.TryParse(value, out var yes) ? yes : throw new CommandException($"{key} is true or false, not '{value}'.");
+    private static bool Flag(string key, string value)
+    {
+        if (!bool.TryParse(value, out var yes))
+        {
+            throw new CommandException($"{key} is true or false, not '{value}'.");
+        }
+
+        return yes;
+    }
 
     private long Number(string key, long otherwise) => Find(key) is not { } text ? otherwise
         : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number

@@ -15,7 +15,9 @@ internal sealed class ClusterCommand : Command
     public ClusterCommand(string name, string summary, Func<Session, Task<int>> work, string? notes = null, Service? service = null)
         : base(name, summary)
     {
-        (_work, Notes, Shared) = (work, notes, new SharedOptions(service));
+        _work = work;
+        Notes = notes;
+        Shared = new SharedOptions(service);
         foreach (var option in Shared.All)
         {
             Add(option);

@@ -23,7 +23,9 @@ internal sealed class Session : IAsyncDisposable
 
     public Session(ParseResult parsed, SharedOptions shared, Terminal terminal)
     {
-        (_parsed, _shared, Terminal) = (parsed, shared, terminal);
+        _parsed = parsed;
+        _shared = shared;
+        Terminal = terminal;
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
         _settings = new(ReadSettings);
         _client = new(Connect);

@@ -69,9 +69,12 @@ public sealed record BackupManifest(
                 ? JsonSerializer.Deserialize<BackupManifest>(text, Json)
                 : null;
             // Names become paths, and must not lead out of the folder.
-            return manifest is not null && manifest.Topics.All(topic => TopicNames.IsValid(topic.Name))
-                ? manifest
-                : throw new BackupException($"{path} is damaged: its checksum is wrong.");
+            if (manifest is null || !manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)))
+            {
+                throw new BackupException($"{path} is damaged: its checksum is wrong.");
+            }
+
+            return manifest;
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {

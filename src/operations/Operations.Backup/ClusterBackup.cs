@@ -48,7 +48,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         Func<string, bool> isWanted, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
         using var ours = store.Enter();
-        var (time, before) = (DateTimeOffset.UtcNow, await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false));
+        var time = DateTimeOffset.UtcNow;
+        var before = await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false);
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
         if (before is not null && before.Cluster != cluster.Id)
         {
@@ -62,7 +63,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var rejected = new Dictionary<string, string>();
         var stretches = await PlanAsync(isWanted, known, missing, rejected, cancellation).ConfigureAwait(false);
         var replaced = new List<string>();
-        var (done, total, records) = (0L, stretches.Sum(stretch => stretch.End - stretch.From), 0L);
+        var done = 0L;
+        var total = stretches.Sum(stretch => stretch.End - stretch.From);
+        var records = 0L;
         foreach (var topic in stretches.GroupBy(stretch => stretch.Topic.Name))
         {
             var partitions = new List<BackupPartition>();
@@ -79,7 +82,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     var added = files.Select(file => file with { Copy = stretch.Copy, HasHashedFolder = stretch.HasHashedFolder });
                     BackupFile[] all = [.. stretch.Files, .. added];
                     partitions.Add(new BackupPartition(stretch.End, all, stretch.Groups, stretch.ShareGroups) { Start = stretch.Start });
-                    (done, records) = (done + stretch.End - stretch.From, records + files.Sum(file => file.Records));
+                    done = done + stretch.End - stretch.From;
+                    records = records + files.Sum(file => file.Records);
                 }
             }
 
@@ -200,7 +204,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var missed = new List<TopicPartition>();
         foreach (var partition in partitions)
         {
-            var (topic, end, start) = (described.Values[partition.Topic], ends[partition], starts.Values[partition].Offset ?? 0);
+            var topic = described.Values[partition.Topic];
+            var end = ends[partition];
+            var start = starts.Values[partition].Offset ?? 0;
             var copied = known.GetValueOrDefault(topic.Name) is { } before ? before.Partitions.ElementAtOrDefault(partition.Partition) : null;
             if (known.TryGetValue(topic.Name, out before) && (before.Id != topic.Id || copied?.End > end))
             {
@@ -218,7 +224,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var isFromStart = before is not null && MayHaveForgotten(inForce, before.Time);
             if (isFromStart)
             {
-                (copied, copies) = (null, copies + 1);
+                copied = null;
+                copies = copies + 1;
             }
 
             if (start > copied?.End)

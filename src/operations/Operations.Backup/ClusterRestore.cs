@@ -85,7 +85,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             .SelectMany(topic =>
                 topic.Partitions.SelectMany((partition, number) => partition.Files.Select(file => (Name: NameOf(topic, number, file), File: file))))
             .ToList();
-        var (done, total) = (0L, files.Sum(file => file.File.Bytes) * (options.CheckOnly ? 1 : 2));
+        var done = 0L;
+        var total = files.Sum(file => file.File.Bytes) * (options.CheckOnly ? 1 : 2);
         await Parallel.ForEachAsync(
             files, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (file, stop) =>
         {
@@ -213,7 +214,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     {
         var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
         names.IntersectWith(topics.Select(topic => topic.Name));
-        var (existing, filled) = (new Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>(), new List<string>());
+        var existing = new Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>();
+        var filled = new List<string>();
         foreach (var topic in topics.Where(topic => names.Contains(topic.Name)))
         {
             var starts = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Earliest, cancellation: cancellation).ConfigureAwait(false);
@@ -238,9 +240,12 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 .ConfigureAwait(false);
         }
 
-        return append || filled.Count == 0
-            ? existing
-            : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+        if (!append && filled.Count != 0)
+        {
+            throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+        }
+
+        return existing;
     }
 
     /// <summary>The topics that an interrupted restore has created. They are known by the size limit that <see cref="Receiving"/> sets.</summary>
@@ -337,7 +342,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var partition = topic.Partitions[number];
         var waiting = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
         var found = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
-        var (left, last) = (partition.Records, default(Task<RecordPosition>));
+        var left = partition.Records;
+        var last = default(Task<RecordPosition>);
         await foreach (var records in batches.WithCancellation(cancellation).ConfigureAwait(false))
         {
             foreach (var record in records)

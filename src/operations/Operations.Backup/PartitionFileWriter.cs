@@ -37,7 +37,8 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
 
         if (_batch is null)
         {
-            (_batch, _next) = (new RecordBatchBuilder { BaseOffset = record.Offset, Codec = CompressionCodec.Zstd }, record.Offset);
+            _batch = new RecordBatchBuilder { BaseOffset = record.Offset, Codec = CompressionCodec.Zstd };
+            _next = record.Offset;
         }
 
         _batch.Skip((int)(record.Offset - _next)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
@@ -83,6 +84,9 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
         await _file!.CompleteAsync(cancellation).ConfigureAwait(false);
         await _file.DisposeAsync().ConfigureAwait(false);
         _complete.Add(new BackupFile(_first, _records, _bytes, Convert.ToHexStringLower(_hash.GetHashAndReset())));
-        (_file, _first, _records, _bytes) = (null, _next, 0, 0);
+        _file = null;
+        _first = _next;
+        _records = 0;
+        _bytes = 0;
     }
 }

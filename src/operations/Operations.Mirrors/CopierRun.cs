@@ -105,7 +105,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     private async Task<TimeSpan> CopyAsync(MirrorContext context, CancellationToken stopping)
     {
         using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var (began, interrupted) = (link.Time.GetTimestamp(), _interrupted = new(TaskCreationOptions.RunContinuationsAsynchronously));
+        var began = link.Time.GetTimestamp();
+        var interrupted = _interrupted = new(TaskCreationOptions.RunContinuationsAsynchronously);
         var copying = CheckAndCopyAsync(context, round.Token);
         if (await Task.WhenAny(copying, interrupted.Task) != copying)
         {

@@ -96,7 +96,8 @@ internal sealed class Ledger<TKey>
 
     private void Compare(TKey key, string? source, string? here)
     {
-        var (name, now) = (_nameOf(key), Digest(here));
+        var name = _nameOf(key);
+        var now = Digest(here);
         var mark = _marks.GetValueOrDefault(name, Absent).Split('/');
         if (mark.Length > 1 && mark[0] == now)
         {

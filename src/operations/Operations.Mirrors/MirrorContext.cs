@@ -10,7 +10,11 @@ public sealed class MirrorContext
 {
     private readonly MirrorLink _link;
 
-    internal MirrorContext(MirrorLink link, StoredMirror stored) => (_link, Stored) = (link, stored);
+    internal MirrorContext(MirrorLink link, StoredMirror stored)
+    {
+        _link = link;
+        Stored = stored;
+    }
 
     public string Name => Stored.Name;
 
@@ -72,7 +76,8 @@ public sealed class MirrorContext
     /// <exception cref="ClientException">The source does not respond.</exception>
     public async Task CheckSourceAsync(CancellationToken cancellation)
     {
-        if (await MirrorLink.IdOfAsync(Source, cancellation) is var id && id != Stored.SourceClusterId)
+        var id = await MirrorLink.IdOfAsync(Source, cancellation);
+        if (id != Stored.SourceClusterId)
         {
             throw new MirrorRejectedException(
                 $"The cluster at {Settings.Servers} has the id {id}, and the mirror follows {Stored.SourceClusterId}. Nothing is copied from it.");
@@ -90,7 +95,9 @@ public sealed class MirrorContext
 
     internal Task ChangeAsync(MirrorAction action, AlterMirrorRequest request, CancellationToken cancellation)
     {
-        (request.Mirror, request.SourceClusterId, request.Action) = (Name, Stored.SourceClusterId, (sbyte)action);
+        request.Mirror = Name;
+        request.SourceClusterId = Stored.SourceClusterId;
+        request.Action = (sbyte)action;
         request.Topics.ForEach(topic => topic.Note = topic.Note is null ? null : Settings.Hide(topic.Note));
         return _link.Host.ChangeAsync(request, cancellation);
     }

@@ -36,9 +36,12 @@ public static class MirrorReturns
                 var errors = waits[false].Select(topic => $"The topic '{topic.Name}' has not failed back. {topic.Note}".TrimEnd()).ToList();
                 if (!waits[true].Any())
                 {
-                    return errors.Count == 0
-                        ? [.. mirror.Topics.Where(topic => names.Contains(topic.Name))]
-                        : throw new MirrorRejectedException(string.Join('\n', errors));
+                    if (errors.Count != 0)
+                    {
+                        throw new MirrorRejectedException(string.Join('\n', errors));
+                    }
+
+                    return [.. mirror.Topics.Where(topic => names.Contains(topic.Name))];
                 }
 
                 if (waited.Elapsed >= timeout)

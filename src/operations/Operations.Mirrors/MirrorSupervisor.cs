@@ -20,7 +20,8 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     /// <param name="more">Copiers besides those of this project.</param>
     public MirrorSupervisor(MirrorLink link, IEnumerable<IMirrorCopier> more)
     {
-        (_link, _copiers) = (link, [.. MirrorCopiers.Create(), .. more]);
+        _link = link;
+        _copiers = [.. MirrorCopiers.Create(), .. more];
         _runs = [.. _copiers.Where(copier => copier.IsWanted(link.Settings)).Select(copier => new CopierRun(copier, link))];
         _loops = [.. _runs.Select(run => Supervised(() => run.RunAsync(_stopping.Token))), Supervised(WatchSwitchesAsync)];
     }

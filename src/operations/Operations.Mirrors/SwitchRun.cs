@@ -45,9 +45,13 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
     }
 
-    private static string Names(IEnumerable<string> topics) => topics.ToList() is var all && all.Count > NamedTopics
-        ? $"{string.Join(", ", all.Take(NamedTopics))} and {all.Count - NamedTopics} more topics"
-        : string.Join(", ", all);
+    private static string Names(IEnumerable<string> topics)
+    {
+        var all = topics.ToList();
+        return all.Count > NamedTopics
+            ? $"{string.Join(", ", all.Take(NamedTopics))} and {all.Count - NamedTopics} more topics"
+            : string.Join(", ", all);
+    }
 
     private static TimeSpan TimeoutOf(MirrorTopic topic) =>
         TimeSpan.FromMilliseconds(long.Parse(topic.Marks[MirrorMarks.SwitchTimeout], CultureInfo.InvariantCulture));
@@ -69,8 +73,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     /// <summary>Waits until the source has been quiet for a while, and all its records are here.</summary>
     private async Task CatchUpAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
-        var (began, quiet) = (link.Time.GetTimestamp(), context.Settings.SwitchQuiet);
-        var (last, stillSince, movingSince) = ((SourceEnds?)null, began, (long?)null);
+        var began = link.Time.GetTimestamp();
+        var quiet = context.Settings.SwitchQuiet;
+        SourceEnds? last = null;
+        var stillSince = began;
+        long? movingSince = null;
         while (IsCurrent(topics))
         {
             string? obstacle = null;
@@ -117,7 +124,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         {
             try
             {
-                if (await ProgressAsync(context, topics, limit.Token) is var ended && IsSealed(ended))
+                var ended = await ProgressAsync(context, topics, limit.Token);
+                if (IsSealed(ended))
                 {
                     obstacle = "The last round of copying takes too long. Try again with a longer --wait.";
                     await WithoutRoundsAsync(interrupt: false, () => FinishAsync(topics, ended, limit.Token), limit.Token);

@@ -184,7 +184,8 @@ internal sealed class AccessResources(ResourceServers servers)
 
     private async Task PlanAsync(QuotaResource quota, ResourcePlan plan, CancellationToken cancellation)
     {
-        var (name, before) = (NameOf(quota.Entity), _quotas.FirstOrDefault(resource => resource.Entity == quota.Entity)?.Limits);
+        var name = NameOf(quota.Entity);
+        var before = _quotas.FirstOrDefault(resource => resource.Entity == quota.Entity)?.Limits;
         var changes = quota.Limits.Where(limit => Old(limit.Key) != limit.Value).ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
         foreach (var limit in (before?.Keys ?? []).Except(quota.Limits.Keys).Where(limit => plan.Prunes($"quota {limit} of {name}")))
         {

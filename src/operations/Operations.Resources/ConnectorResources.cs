@@ -44,7 +44,8 @@ internal sealed class ConnectorResources
         var existing = await ReadAsync(cancellation);
         foreach (var connector in wanted)
         {
-            var (name, exists) = (connector.Name, existing.TryGetValue(connector.Name, out var before));
+            var name = connector.Name;
+            var exists = existing.TryGetValue(connector.Name, out var before);
             await PlanSettingsAsync(connector, exists ? before.Settings : null, plan, cancellation);
             if (exists && connector.State is { } state && state != before.State)
             {
@@ -75,7 +76,8 @@ internal sealed class ConnectorResources
     private async Task PlanSettingsAsync(
         ConnectorResource connector, Dictionary<string, string>? before, ResourcePlan plan, CancellationToken cancellation)
     {
-        var (name, old) = (connector.Name, before ?? []);
+        var name = connector.Name;
+        var old = before ?? [];
         var after = old.Where(pair => connector.Settings.ContainsKey(pair.Key) || !plan.Prunes($"setting {pair.Key} of the connector '{name}'"))
             .ToDictionary();
         var errors = plan.Errors.Count;

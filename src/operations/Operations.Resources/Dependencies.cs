@@ -5,7 +5,8 @@ internal static class Dependencies
     /// <summary>The names and all that they need, each after what it needs.</summary>
     public static List<string> InOrder(IEnumerable<string> names, Func<string, IEnumerable<string>> needs)
     {
-        var (ordered, seen) = (new List<string>(), new HashSet<string>());
+        var ordered = new List<string>();
+        var seen = new HashSet<string>();
         Visit(names);
         return ordered;
 

@@ -52,7 +52,11 @@ public sealed class ResourcePlan
     private readonly List<string> _notes = [];
     private readonly List<string> _kept = [];
 
-    private ResourcePlan(PlanOptions options, Secrets secrets) => (Options, Secrets) = (options, secrets);
+    private ResourcePlan(PlanOptions options, Secrets secrets)
+    {
+        Options = options;
+        Secrets = secrets;
+    }
 
     /// <summary>In the order in which to apply them. Deletions come last, so that a plan that fails earlier has lost nothing.</summary>
     public IReadOnlyList<ResourceChange> Changes => [.. _changes, .. _deletions];
@@ -76,7 +80,8 @@ public sealed class ResourcePlan
         ResourceSet wanted, ResourceServers servers, PlanOptions options, Secrets secrets, CancellationToken cancellation = default)
     {
         var plan = new ResourcePlan(options, secrets);
-        var (topics, schemas) = (new TopicResources(servers), new SchemaPlanner(servers, wanted, plan));
+        var topics = new TopicResources(servers);
+        var schemas = new SchemaPlanner(servers, wanted, plan);
         await new SettingResources(servers).PlanAsync(wanted, plan, cancellation);
         var partitions = wanted is { Topics: null, Sql: null } ? [] : await topics.PlanAsync(wanted.Topics ?? [], plan, cancellation);
         var access = new AccessResources(servers);

@@ -149,7 +149,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     /// <param name="pending">The earlier versions that the plan registers.</param>
     private async Task PlanVersionAsync(SubjectResource subject, SchemaResource version, List<SchemaResource> pending, CancellationToken cancellation)
     {
-        var (name, exists) = (subject.Name, _subjects.Contains(subject.Name));
+        var name = subject.Name;
+        var exists = _subjects.Contains(subject.Name);
         var isKnown = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
         if (isKnown && await Schemas.FindVersionAsync(name, version, ReferencesOf(version), cancellation) is { } number)
         {
@@ -211,7 +212,9 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     private async Task<List<string>> CheckHereAsync(
         string subject, SchemaResource version, List<SchemaResource> before, CancellationToken cancellation)
     {
-        var (level, schema, problems) = (_levels[subject].Level, await ParseAsync(version), new List<string>());
+        var level = _levels[subject].Level;
+        var schema = await ParseAsync(version);
+        var problems = new List<string>();
         foreach (var resource in level == None ? [] : level.EndsWith("_TRANSITIVE", StringComparison.Ordinal) ? before : before.TakeLast(1))
         {
             var old = await ParseAsync(resource);

@@ -58,7 +58,8 @@ internal sealed class SqlResources(ResourceServers servers)
         // In reverse, so that each goes before what it reads.
         foreach (var stray in Enumerable.Reverse(strays))
         {
-            var (kind, name) = (stray.Definition.Kind, stray.Definition.Name);
+            var kind = stray.Definition.Kind;
+            var name = stray.Definition.Name;
             var isUsed = kind != SqlDefinition.Insert && wanted.Exists(step => kind == SqlDefinition.Type
                 ? step.Definition.Mentions(name)
                 : step.Definition.Reads.Contains(name) || step.Definition.Name == name);
@@ -100,7 +101,8 @@ internal sealed class SqlResources(ResourceServers servers)
 
     private static List<Step> Read(IReadOnlyList<SqlResource> file, ResourcePlan plan)
     {
-        var (wanted, settings) = (new List<Step>(), new Dictionary<string, string>());
+        var wanted = new List<Step>();
+        var settings = new Dictionary<string, string>();
         foreach (var resource in file)
         {
             var definition = new SqlDefinition(resource.Statement);
@@ -134,7 +136,8 @@ internal sealed class SqlResources(ResourceServers servers)
 
     private void Plan(Step step, List<Existing> existing, List<Existing> strays, ResourcePlan plan)
     {
-        var (wanted, name) = (step.Definition, step.Definition.Name);
+        var wanted = step.Definition;
+        var name = step.Definition.Name;
         var before = existing.Find(deployed => Names(wanted, deployed));
         if (before is not null && before.Definition.IsSameAs(wanted))
         {

@@ -33,7 +33,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var existing = (await admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values;
         var partitions = existing.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
         var settings = await SettingsOfAsync([.. wanted.Select(topic => topic.Name).Where(existing.ContainsKey)], cancellation);
-        var (created, grown) = (new List<NewTopic>(), new List<NewPartitions>());
+        var created = new List<NewTopic>();
+        var grown = new List<NewPartitions>();
         var altered = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
         foreach (var topic in wanted)
         {
@@ -132,7 +133,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
     /// <returns>The new number of partitions; null if it stays.</returns>
     private int? Grows(TopicResource topic, TopicDescription before, ResourcePlan plan)
     {
-        var (name, count) = (topic.Name, before.Partitions.Count);
+        var name = topic.Name;
+        var count = before.Partitions.Count;
         if (topic.Replicas is { } replicas && replicas != ReplicasOf(before))
         {
             plan.Reject(

@@ -25,7 +25,8 @@ internal static class AclCommands
 
     private static ClusterCommand List()
     {
-        var (resources, user) = (new ResourceOptions(), User());
+        var resources = new ResourceOptions();
+        var user = User();
         return new ClusterCommand("list", "list ACLs", async session =>
         {
             session.Output.Rows(
@@ -78,7 +79,9 @@ internal static class AclCommands
 
     private static ClusterCommand Delete()
     {
-        var (resources, user, yes) = (new ResourceOptions(), User(), Options.Yes());
+        var resources = new ResourceOptions();
+        var user = User();
+        var yes = Options.Yes();
         var only = new Option<string?>("--only") { HelpName = "allow|deny", Description = "only ACLs that allow, or that deny" };
         only.OneOf("allow", "deny");
         var operation = new Option<string?>("--operation") { HelpName = "OPERATION", Description = "only ACLs for this operation, such as read" };

@@ -65,10 +65,15 @@ internal static class QuotaCommands
     private static QuotaEntity Required(EntityOptions entity, Session session) =>
         entity.Of(session) ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
 
-    private static double NumberOf(string quota, string text) =>
-        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : throw new CommandException($"A number is expected for {quota}, not '{text}'.");
+    private static double NumberOf(string quota, string text)
+    {
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new CommandException($"A number is expected for {quota}, not '{text}'.");
+        }
+
+        return number;
+    }
 
     /// <summary>The options by which commands name what a quota is for.</summary>
     private sealed class EntityOptions

@@ -44,7 +44,8 @@ internal static class UserCommands
 
     private static ClusterCommand Delete()
     {
-        var (name, yes) = (new Argument<string>("USER"), Options.Yes());
+        var name = new Argument<string>("USER");
+        var yes = Options.Yes();
         return new ClusterCommand("delete", "delete a user", async session =>
         {
             var user = session.Get(name);

@@ -18,11 +18,15 @@ internal static class BenchCommands
     private static ClusterCommand Produce()
     {
         var topic = Options.Topic();
-        var (records, size, settings) = (Records(1_000_000), Size(), ClientSettings());
+        var records = Records(1_000_000);
+        var size = Size();
+        var settings = ClientSettings();
         var rate = new Option<double?>("--rate") { HelpName = "N", Description = "records a second  (default: as many as possible)" };
         return new ClusterCommand("produce", "send records, and tell how many a second and how long each took", async session =>
         {
-            var (name, total, values) = (session.Get(topic), Positive(session, records), Payloads.Make(Positive(session, size)));
+            var name = session.Get(topic);
+            var total = Positive(session, records);
+            var values = Payloads.Make(Positive(session, size));
             await session.Admin.DescribeTopicAsync(name).ConfigureAwait(false);
             await using var producer = session.Client.CreateProducer(session.Settings.With(Options.Assignments(session.Get(settings)!)).Producer);
             // Send one record before measuring, so that the producer already knows the leaders.
@@ -39,7 +43,8 @@ internal static class BenchCommands
             }
 
             await sending.ConfigureAwait(false);
-            var (sent, at) = (latencies.Total(), latencies.Percentiles(0.5, 0.95, 0.99, 0.999));
+            var sent = latencies.Total();
+            var at = latencies.Percentiles(0.5, 0.95, 0.99, 0.999);
 
             // Scripts that read kafka-producer-perf-test, such as those of Kafka's system tests, take this line apart by position.
             session.Output.Done(
@@ -60,12 +65,12 @@ internal static class BenchCommands
     private static ClusterCommand Consume()
     {
         var topic = Options.Topic();
-        var (records, settings) = (new Option<long?>("--records", "-n")
+        var records = new Option<long?>("--records", "-n")
         {
             HelpName = "N",
             Description = "how many to read  (default: all that the topic has)"
-        },
-            ClientSettings());
+        };
+        var settings = ClientSettings();
         return new ClusterCommand("consume", "read a topic from its beginning, and tell how many records a second come", async session =>
         {
             var name = session.Get(topic);
@@ -76,8 +81,12 @@ internal static class BenchCommands
             await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(
                 options: session.Settings.With(Options.Assignments(session.Get(settings)!)).Consumer);
             consumer.Assign(ends.Keys.ToDictionary(partition => partition, partition => first[partition.Partition].Offset ?? 0));
-            var (begun, start, wanted) = (DateTimeOffset.Now, Stopwatch.GetTimestamp(), session.Get(records) ?? long.MaxValue);
-            var (read, bytes, connected) = (0L, 0L, TimeSpan.Zero);
+            var begun = DateTimeOffset.Now;
+            var start = Stopwatch.GetTimestamp();
+            var wanted = session.Get(records) ?? long.MaxValue;
+            var read = 0L;
+            var bytes = 0L;
+            var connected = TimeSpan.Zero;
             using var progress = session.Progress("Reading", Math.Min(wanted, ends.Sum(end => end.Value - (first[end.Key.Partition].Offset ?? 0))));
             while (read < wanted && ends.Count > 0)
             {
@@ -97,7 +106,8 @@ internal static class BenchCommands
 
             progress.Dispose();
             var elapsed = Stopwatch.GetElapsedTime(start);
-            var (megabytes, fetching) = (bytes / Megabyte, elapsed - connected);
+            var megabytes = bytes / Megabyte;
+            var fetching = elapsed - connected;
             if (!session.Output.IsJson)
             {
                 session.Terminal.Output.WriteLine(
@@ -119,10 +129,14 @@ internal static class BenchCommands
     private static ClusterCommand EndToEnd()
     {
         var topic = Options.Topic();
-        var (records, size, settings) = (Records(1_000), Size(), ClientSettings());
+        var records = Records(1_000);
+        var size = Size();
+        var settings = ClientSettings();
         return new ClusterCommand("end-to-end", "tell how long a record takes from a producer to a consumer", async session =>
         {
-            var (name, total, values) = (session.Get(topic), Positive(session, records), Payloads.Make(Positive(session, size)));
+            var name = session.Get(topic);
+            var total = Positive(session, records);
+            var values = Payloads.Make(Positive(session, size));
             var chosen = session.Settings.With(Options.Assignments(session.Get(settings)!));
             var ends = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false);
             await using var producer = session.Client.CreateProducer(chosen.Producer with { Linger = TimeSpan.Zero });
@@ -140,7 +154,8 @@ internal static class BenchCommands
             }
 
             progress.Dispose();
-            var (sum, at) = (latencies.Total(), latencies.Percentiles(0.5, 0.99, 0.999));
+            var sum = latencies.Total();
+            var at = latencies.Percentiles(0.5, 0.99, 0.999);
             if (!session.Output.IsJson)
             {
                 session.Terminal.Output.WriteLine(Format($"Avg latency: {sum.AverageMs:0.0000} ms"));
@@ -181,10 +196,16 @@ internal static class BenchCommands
         Options.Set("a setting of the client, such as acks=1 or compression.type=zstd; may be repeated");
 
     private static T Positive<T>(Session session, Option<T> option)
-        where T : struct, IComparable<T> =>
-        session.Get(option) is var value && value.CompareTo(default) > 0
-            ? value
-            : throw new CommandException($"{option.Name} is more than 0, not {value}.");
+        where T : struct, IComparable<T>
+    {
+        var value = session.Get(option);
+        if (value.CompareTo(default) <= 0)
+        {
+            throw new CommandException($"{option.Name} is more than 0, not {value}.");
+        }
+
+        return value;
+    }
 
     private static string Format(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

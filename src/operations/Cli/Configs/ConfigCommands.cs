@@ -29,7 +29,8 @@ internal static class ConfigCommands
 
     private static ClusterCommand Describe()
     {
-        var (kind, name) = (Kind(), Name());
+        var kind = Kind();
+        var name = Name();
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.ZeroOrMore, Description = "only these" };
         var all = new Option<bool>("--all", "-a") { Description = "also the settings that have their defaults" };
         return new ClusterCommand("describe", "show settings, what they mean, and where their values come from", async session =>
@@ -53,7 +54,8 @@ internal static class ConfigCommands
 
     private static ClusterCommand Set()
     {
-        var (kind, name) = (Kind(), Name());
+        var kind = Kind();
+        var name = Name();
         var settings = new Argument<string[]>("SETTING=VALUE") { Arity = ArgumentArity.OneOrMore };
         var yes = Options.Yes();
         return new ClusterCommand("set", "change settings", async session =>
@@ -80,7 +82,8 @@ internal static class ConfigCommands
 
     private static ClusterCommand Reset()
     {
-        var (kind, name) = (Kind(), Name());
+        var kind = Kind();
+        var name = Name();
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.OneOrMore };
         var yes = Options.Yes();
         return new ClusterCommand("reset", "reset settings to the cluster's values", async session =>

@@ -99,7 +99,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     {
         // Reads all of it, since a pipe cannot seek, and only its start tells the encoding.
         using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-        var (blocks, buffer, isCut) = (new Queue<string>(), new char[1 << 16], false);
+        var blocks = new Queue<string>();
+        var buffer = new char[1 << 16];
+        var isCut = false;
         while (await reader.ReadBlockAsync(buffer) is > 0 and var count)
         {
             blocks.Enqueue(new string(buffer, 0, count));

@@ -66,6 +66,11 @@ internal static class DebugCommands
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        return path.Length > 0 ? new FileStream(path, options) : throw new CommandException("FILE is empty.");
+        if (path.Length <= 0)
+        {
+            throw new CommandException("FILE is empty.");
+        }
+
+        return new FileStream(path, options);
     }
 }

@@ -83,10 +83,13 @@ internal static class GroupReset
             return text[0] is '+' or '-' ? ResetTarget.By(number) : ResetTarget.To(number);
         }
 
-        return TimeText.TryParse(text, now, out var time)
-            ? ResetTarget.At(time)
-            : throw new CommandException(
+        if (!TimeText.TryParse(text, now, out var time))
+        {
+            throw new CommandException(
                 $"'{text}' is no place to read from. --to takes earliest, latest, an offset, +N, -N, a time such as 2026-12-24T18:00Z, "
                     + $"or how long ago, such as 2h.{Hints.For(text, "earliest", "latest")}");
+        }
+
+        return ResetTarget.At(time);
     }
 }

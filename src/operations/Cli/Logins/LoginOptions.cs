@@ -54,10 +54,15 @@ internal sealed class LoginOptions
         string? Find(Option<string?> option, string key) => session.Get(option) ?? settings.Find(key);
     }
 
-    public static Uri AddressOf(string broker) =>
-        Uri.TryCreate($"kafka://{broker}", UriKind.Absolute, out var address) && address is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
-            ? address
-            : throw new CommandException($"'{broker}' is no broker's address: it takes HOST:PORT.");
+    public static Uri AddressOf(string broker)
+    {
+        if (!Uri.TryCreate($"kafka://{broker}", UriKind.Absolute, out var address) || address is not { Port: > 0, PathAndQuery: "/", UserInfo: "" })
+        {
+            throw new CommandException($"'{broker}' is no broker's address: it takes HOST:PORT.");
+        }
+
+        return address;
+    }
 
     private static Option<string?> Create(string name, string value, string description, string key) =>
         new(name) { HelpName = value, Description = $"{description}  (or {key} in the file of --config)" };

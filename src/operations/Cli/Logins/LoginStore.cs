@@ -89,7 +89,12 @@ internal sealed class LoginStore(string path, TimeProvider time)
     {
         try
         {
-            return JsonSerializer.Deserialize<List<SavedLogin>>(json, Format) is { } all && !all.Contains(null!) ? all : throw new JsonException();
+            if (JsonSerializer.Deserialize<List<SavedLogin>>(json, Format) is not { } all || all.Contains(null!))
+            {
+                throw new JsonException();
+            }
+
+            return all;
         }
         catch (JsonException e)
         {

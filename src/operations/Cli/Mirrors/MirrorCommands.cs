@@ -20,7 +20,9 @@ internal static class MirrorCommands
 
     private static ClusterCommand Start()
     {
-        var (name, options, dryRun) = (new Argument<string>("NAME"), new MirrorOptions(), Options.DryRun());
+        var name = new Argument<string>("NAME");
+        var options = new MirrorOptions();
+        var dryRun = Options.DryRun();
         var command = new ClusterCommand("start", "follow another cluster, record for record", async session =>
         {
             var settings = options.Read(session);
@@ -53,7 +55,9 @@ internal static class MirrorCommands
 
     private static ClusterCommand Change()
     {
-        var (name, options, dryRun) = (Name(), new MirrorOptions(), Options.DryRun());
+        var name = Name();
+        var options = new MirrorOptions();
+        var dryRun = Options.DryRun();
         var unset = new Option<string[]>("--unset")
         {
             HelpName = "KEY",
@@ -86,12 +90,17 @@ internal static class MirrorCommands
 
     private static ClusterCommand Switch()
     {
-        var (name, topics, all, dryRun) = (Name(), Topics(), All("all topics that follow"), Options.DryRun());
+        var name = Name();
+        var topics = Topics();
+        var all = All("all topics that follow");
+        var dryRun = Options.DryRun();
         var now = new Option<bool>("--now") { Description = "the source is gone: cut over with the records that are here" };
         var wait = Wait();
         return new ClusterCommand("switch", "cut over: make mirrored topics writable in this cluster", async session =>
         {
-            var (admin, mirror, timeout) = (session.Admin, session.Get(name), TimeoutOf(session.Get(wait)!));
+            var admin = session.Admin;
+            var mirror = session.Get(name);
+            var timeout = TimeoutOf(session.Get(wait)!);
             var (names, described) = await ChooseAsync(session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
                 .ConfigureAwait(false);
             await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true).ConfigureAwait(false);
@@ -142,12 +151,18 @@ internal static class MirrorCommands
 
     private static ClusterCommand Back()
     {
-        var (name, topics, all, dryRun) = (Name(), Topics(), All("all topics that are cut over"), Options.DryRun());
+        var name = Name();
+        var topics = Topics();
+        var all = All("all topics that are cut over");
+        var dryRun = Options.DryRun();
         var finish = new Option<bool>("--finish") { Description = "also shut writers out here, and follow the source again once it has all" };
         var wait = Wait();
         return new ClusterCommand("back", "fail back: send the new records of cut-over topics to the source", async session =>
         {
-            var (mirror, finishes, isDry, timeout) = (session.Get(name), session.Get(finish), session.Get(dryRun), TimeoutOf(session.Get(wait)!));
+            var mirror = session.Get(name);
+            var finishes = session.Get(finish);
+            var isDry = session.Get(dryRun);
+            var timeout = TimeoutOf(session.Get(wait)!);
             var (names, described) = await ChooseAsync(
                 session, mirror, topics, all, topic => topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following))
                 .ConfigureAwait(false);
@@ -195,7 +210,8 @@ internal static class MirrorCommands
 
     private static ClusterCommand Pause()
     {
-        var (name, topics) = (Name(), Topics());
+        var name = Name();
+        var topics = Topics();
         return new ClusterCommand("pause", "stop copying for a while: everything, or some topics", async session =>
         {
             await session.Admin.PauseMirrorAsync(session.Get(name), Named(session, topics)).ConfigureAwait(false);
@@ -205,7 +221,8 @@ internal static class MirrorCommands
 
     private static ClusterCommand Resume()
     {
-        var (name, topics) = (Name(), Topics());
+        var name = Name();
+        var topics = Topics();
         return new ClusterCommand("resume", "end a pause, or mirror a deleted topic again", async session =>
         {
             await session.Admin.ResumeMirrorAsync(session.Get(name), Named(session, topics)).ConfigureAwait(false);
@@ -215,7 +232,9 @@ internal static class MirrorCommands
 
     private static ClusterCommand Stop()
     {
-        var (name, dryRun, yes) = (Name(), Options.DryRun(), Options.Yes());
+        var name = Name();
+        var dryRun = Options.DryRun();
+        var yes = Options.Yes();
         var delete = new Option<bool>("--delete-topics") { Description = "delete the topics here that are not cut over" };
         return new ClusterCommand("stop", "remove a mirror, which makes failback impossible", async session =>
         {

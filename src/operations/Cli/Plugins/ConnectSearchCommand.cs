@@ -28,7 +28,8 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = Read(arguments, Type, Support, Source, ClusterPackages.Option);
-        var (kind, support) = (Choice(options, Type, PluginPackage.AllKinds), Choice(options, Support, [BuiltIn, Community]));
+        var kind = Choice(options, Type, PluginPackage.AllKinds);
+        var support = Choice(options, Support, [BuiltIn, Community]);
         List<PluginPackage> found;
         var hasProblems = false;
         using var cluster = ClusterPackages.Open(options, terminal);
@@ -69,7 +70,8 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
             return hasProblems ? ExitCodes.Unreachable : ExitCodes.Failure;
         }
 
-        var (nameWidth, versionWidth) = (found.Max(package => package.Id.Length), found.Max(package => package.Version.Length));
+        var nameWidth = found.Max(package => package.Id.Length);
+        var versionWidth = found.Max(package => package.Version.Length);
         foreach (var package in found.OrderBy(pluginPackage => pluginPackage.Support)
             .ThenBy(pluginPackage => pluginPackage.Id, StringComparer.OrdinalIgnoreCase))
         {
@@ -87,8 +89,13 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     }
 
     /// <returns>Null where the option is not given.</returns>
-    private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices) =>
-        options.Find(name) is not { } given || choices.Contains(given)
-            ? options.Find(name)
-            : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.{Hints.For(given, choices)}");
+    private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices)
+    {
+        if (options.Find(name) is { } given && !choices.Contains(given))
+        {
+            throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.{Hints.For(given, choices)}");
+        }
+
+        return options.Find(name);
+    }
 }

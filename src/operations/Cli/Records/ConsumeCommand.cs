@@ -157,5 +157,13 @@ internal static class ConsumeCommand
         }
     }
 
-    private static int Positive(int number) => number > 0 ? number : throw new CommandException("--last and --max are numbers from 1 on.");
+    private static int Positive(int number)
+    {
+        if (number <= 0)
+        {
+            throw new CommandException("--last and --max are numbers from 1 on.");
+        }
+
+        return number;
+    }
 }

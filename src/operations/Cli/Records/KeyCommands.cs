@@ -109,7 +109,12 @@ internal static class KeyCommands
             }
 
             var expected = Parsed("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
-            var appendId = session.Get(id) is "" ? throw new CommandException("--id is empty.") : session.Get(id);
+            if (session.Get(id) is "")
+            {
+                throw new CommandException("--id is empty.");
+            }
+
+            var appendId = session.Get(id);
             var shared = session.Get(headers)!.Select(ProduceCommand.HeaderOf).ToList();
             var topic = session.Get(key.Topic);
             using var schemas = RecordOptions.Connect(session, key.Registry);
@@ -147,7 +152,8 @@ internal static class KeyCommands
         using var input = new RecordLines(file, session.Terminal);
         var maxBytes = session.Settings.Producer.MaxRequestBytes;
         var values = new List<byte[]>();
-        var (line, bytes) = (0, 0L);
+        var line = 0;
+        var bytes = 0L;
         try
         {
             foreach (var text in input.Read())
@@ -172,7 +178,12 @@ internal static class KeyCommands
             throw new CommandException($"Line {line + 1}: It is not in UTF-8. Write bytes as hex or base64, and name that with --value-format.");
         }
 
-        return values.Count > 0 ? values : throw new CommandException("There is no record to append.");
+        if (values.Count <= 0)
+        {
+            throw new CommandException("There is no record to append.");
+        }
+
+        return values;
     }
 
     /// <param name="place">Where the text comes from, for the error.</param>

@@ -61,7 +61,8 @@ internal static class ProduceCommand
             var isOne = session.Get(delete) || session.Has(value);
             using var input = isOne ? null : new RecordLines(session.Get(file), session.Terminal);
             var skipsBlank = !isOne && SkipsBlankLines(session.Get(valueFormat));
-            var (sent, line) = (new SentRecords(), 0L);
+            var sent = new SentRecords();
+            var line = 0L;
             string? mistake = null;
 
             IEnumerable<(byte[]? Key, byte[]? Value)> Records()
@@ -161,9 +162,16 @@ internal static class ProduceCommand
     }
 
     /// <summary>Parses a header. A record may have several headers of the same name.</summary>
-    public static KeyValuePair<string, byte[]?> HeaderOf(string text) => text.IndexOf('=') is var equals and > 0
-        ? new(text[..equals], Encoding.UTF8.GetBytes(text[(equals + 1)..]))
-        : throw new CommandException($"NAME=VALUE is expected, such as source=import, not '{text}'.");
+    public static KeyValuePair<string, byte[]?> HeaderOf(string text)
+    {
+        var equals = text.IndexOf('=');
+        if (equals <= 0)
+        {
+            throw new CommandException($"NAME=VALUE is expected, such as source=import, not '{text}'.");
+        }
+
+        return new(text[..equals], Encoding.UTF8.GetBytes(text[(equals + 1)..]));
+    }
 
     /// <returns>The key and the value in the line.</returns>
     /// <exception cref="FormatException">The line has no separator.</exception>
@@ -175,8 +183,11 @@ internal static class ProduceCommand
         }
 
         var at = line.IndexOf(separator, StringComparison.Ordinal);
-        return at >= 0
-            ? (line[..at], line[(at + separator.Length)..])
-            : throw new FormatException($"There is no '{separator}' between key and value.");
+        if (at < 0)
+        {
+            throw new FormatException($"There is no '{separator}' between key and value.");
+        }
+
+        return (line[..at], line[(at + separator.Length)..]);
     }
 }

@@ -17,7 +17,12 @@ internal sealed class RecordLines : IDisposable
     {
         if (file is not null)
         {
-            _stream = File.Exists(file) ? File.OpenRead(file) : throw new CommandException($"There is no file {file}.");
+            if (!File.Exists(file))
+            {
+                throw new CommandException($"There is no file {file}.");
+            }
+
+            _stream = File.OpenRead(file);
         }
         else if (Console.IsInputRedirected)
         {

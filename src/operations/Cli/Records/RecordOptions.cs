@@ -26,7 +26,8 @@ internal static class RecordOptions
     /// <exception cref="CommandException">The URL or a setting is invalid.</exception>
     public static SchemaRegistryClient Connect(Session session, Option<string?> registry)
     {
-        var (urls, login) = (session.Get(registry) ?? session.Settings.Registry ?? Service.Registry.Address, session.Settings.Services);
+        var urls = session.Get(registry) ?? session.Settings.Registry ?? Service.Registry.Address;
+        var login = session.Settings.Services;
         try
         {
             return new SchemaRegistryClient(urls, new SchemaRegistryOptions

@@ -49,7 +49,8 @@ internal sealed class SentRecords
         {
             if (Refused is null)
             {
-                (Refused, WrittenBefore) = ((line, e), Written);
+                Refused = (line, e);
+                WrittenBefore = Written;
             }
         }
     }

@@ -33,7 +33,8 @@ internal static class ResourceCommands
 
     public static Command CreateApply()
     {
-        var (options, yes) = (new PlanArguments(), Options.Yes());
+        var options = new PlanArguments();
+        var yes = Options.Yes();
         return new ClusterCommand(
             "apply",
             "give a cluster the topics, ACLs, schemas and other resources of a file",
@@ -61,7 +62,8 @@ internal static class ResourceCommands
             }
 
             using var connections = services.Open(session);
-            var (set, secrets) = (new ResourceSet(), new Secrets());
+            var set = new ResourceSet();
+            var secrets = new Secrets();
             foreach (var kind in kinds)
             {
                 var service = ServiceOf(kind);
@@ -234,7 +236,8 @@ internal static class ResourceCommands
         public async Task<int> RunAsync(Session session, Func<FileRun, Task<int>> work)
         {
             var path = session.Get(File);
-            var (wanted, secrets) = (ResourceFile.Read(path), new Secrets());
+            var wanted = ResourceFile.Read(path);
+            var secrets = new Secrets();
             var login = session.Settings.Security.Sasl is { IsDelegationToken: false, User: { Length: > 0 } user } ? user : null;
             var options = new PlanOptions(session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
             {

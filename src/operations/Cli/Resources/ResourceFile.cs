@@ -37,11 +37,14 @@ internal sealed class ResourceFile
     {
         var file = new ResourceFile(path);
         var set = file.Try(() => file.SetOf(UserFiles.Read(path, YamlValue.Parse)));
-        return file._errors.Count == 0
-            ? set!
-            : throw new CommandException(
+        if (file._errors.Count != 0)
+        {
+            throw new CommandException(
                 string.Join('\n',
                     file._errors.OrderBy(mistake => mistake.Line).Select(mistake => $"{path}, line {mistake.Line}: {mistake.Message}").Distinct()));
+        }
+
+        return set!;
     }
 
     private static T? Optional<T>(Dictionary<string, YamlValue> fields, string key, Func<YamlValue, T> read) =>
@@ -50,7 +53,15 @@ internal sealed class ResourceFile
     private static YamlValue Required(YamlValue owner, Dictionary<string, YamlValue> fields, string key) =>
         fields.GetValueOrDefault(key) ?? throw owner.Mistake($"The key '{key}' is missing.");
 
-    private static string NameIn(YamlValue value) => value.Text.Length > 0 ? value.Text : throw value.Mistake($"'{value.Name}' is empty.");
+    private static string NameIn(YamlValue value)
+    {
+        if (value.Text.Length <= 0)
+        {
+            throw value.Mistake($"'{value.Name}' is empty.");
+        }
+
+        return value.Text;
+    }
 
     private static bool Flag(YamlValue value) => value.OneOf("true", "false") == "true";
 
@@ -64,7 +75,8 @@ internal sealed class ResourceFile
             throw rule.Mistake("An ACL has either 'allow' or 'deny'.");
         }
 
-        var (user, host) = (NameIn(Required(rule, fields, "user")), Optional(fields, "host", NameIn) ?? "*");
+        var user = NameIn(Required(rule, fields, "user"));
+        var host = Optional(fields, "host", NameIn) ?? "*";
         var (permission, words) =
             fields.TryGetValue("allow", out var allowed) ? (AclPermission.Allow, allowed) : (AclPermission.Deny, fields["deny"]);
         var scope = new AccessScope
@@ -102,14 +114,22 @@ internal sealed class ResourceFile
         var fields = quota.Fields("user", "client-id", "ip", "limits");
         var entity = new QuotaEntity(Optional(fields, "user", NameIn), Optional(fields, "client-id", NameIn), Optional(fields, "ip", NameIn));
         var limits = Required(quota, fields, "limits").Fields(AccessAdministration.QuotasOf(entity));
-        return entity == new QuotaEntity()
-            ? throw quota.Mistake("Say whose quota it is: user, client-id, both, or ip.")
-            : new(entity, limits.ToDictionary(limit => limit.Key, limit => NumberIn(limit.Value)), quota.Line);
+        if (entity == new QuotaEntity())
+        {
+            throw quota.Mistake("Say whose quota it is: user, client-id, both, or ip.");
+        }
 
-        static double NumberIn(YamlValue value) =>
-            double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number)
-                ? number
-                : throw value.Mistake($"'{value.Name}' is a number.");
+        return new(entity, limits.ToDictionary(limit => limit.Key, limit => NumberIn(limit.Value)), quota.Line);
+
+        static double NumberIn(YamlValue value)
+        {
+            if (!double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
+            {
+                throw value.Mistake($"'{value.Name}' is a number.");
+            }
+
+            return number;
+        }
     }
 
     private static SchemaLink LinkOf(YamlValue link)
@@ -120,9 +140,12 @@ internal sealed class ResourceFile
 
     private ResourceSet SetOf(YamlValue root)
     {
-        var fields = root.IsMap
-            ? root.Fields([.. ResourceServers.Kinds, "registry"])
-            : throw root.Mistake("The file has no section, such as 'topics:'.");
+        if (!root.IsMap)
+        {
+            throw root.Mistake("The file has no section, such as 'topics:'.");
+        }
+
+        var fields = root.Fields([.. ResourceServers.Kinds, "registry"]);
         var set = new ResourceSet
         {
             Cluster = Section("cluster", cluster => new SettingsResource("", SettingsOf(cluster.Fields("settings")), cluster.Line)),
@@ -174,7 +197,8 @@ internal sealed class ResourceFile
     private TopicResource TopicOf(YamlValue topic)
     {
         var fields = topic.Fields("partitions", "replicas", "settings");
-        var (partitions, replicas) = (fields.GetValueOrDefault("partitions")?.Count, fields.GetValueOrDefault("replicas")?.Count);
+        var partitions = fields.GetValueOrDefault("partitions")?.Count;
+        var replicas = fields.GetValueOrDefault("replicas")?.Count;
         return !TopicNames.TryValidate(topic.Name, out var reason) ? throw topic.Mistake($"{reason}")
             : replicas > short.MaxValue ? throw fields["replicas"].Mistake($"'replicas' is at most {short.MaxValue}.")
             : new(topic.Name, partitions, replicas, SettingsOf(fields), topic.Line);
@@ -182,7 +206,8 @@ internal sealed class ResourceFile
 
     private UserResource UserOf(YamlValue user)
     {
-        var (fields, all) = (user.Fields("password", "mechanisms"), AccessAdministration.Mechanisms);
+        var fields = user.Fields("password", "mechanisms");
+        var all = AccessAdministration.Mechanisms;
         var password = GivenOf(Required(user, fields, "password"));
         var names =
             Optional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf([.. all.Select(AccessAdministration.NameOf)])).ToList());
@@ -203,9 +228,12 @@ internal sealed class ResourceFile
             ? [.. list.Items.Select(version => SchemaOf(version, version.Fields(["version", .. SchemaKeys])))]
             : SchemaKeys.Any(fields.ContainsKey) ? [SchemaOf(subject, fields)] : [];
         var numbered = versions.FindAll(version => version.Number is not null);
-        return numbered.Zip(numbered.Skip(1)).FirstOrDefault(pair => pair.Second.Number <= pair.First.Number).Second is { } early
-            ? throw new FileMistake(early.Line, "The numbers of versions go up.")
-            : new(subject.Name, Optional(fields, "compatibility", Compatibility), versions, subject.Line);
+        if (numbered.Zip(numbered.Skip(1)).FirstOrDefault(pair => pair.Second.Number <= pair.First.Number).Second is { } early)
+        {
+            throw new FileMistake(early.Line, "The numbers of versions go up.");
+        }
+
+        return new(subject.Name, Optional(fields, "compatibility", Compatibility), versions, subject.Line);
     }
 
     private SchemaResource SchemaOf(YamlValue schema, Dictionary<string, YamlValue> fields)
@@ -231,9 +259,12 @@ internal sealed class ResourceFile
                 : TextOf(value);
             try
             {
-                return JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is JsonObject json
-                    ? json.ToJsonString()
-                    : throw value.Mistake($"'{value.Name}' is the text of a JSON object.");
+                if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is not JsonObject json)
+                {
+                    throw value.Mistake($"'{value.Name}' is the text of a JSON object.");
+                }
+
+                return json.ToJsonString();
             }
             catch (JsonException e)
             {
@@ -246,13 +277,16 @@ internal sealed class ResourceFile
     {
         var fields = connector.Fields("state", "settings");
         var settings = SettingsOf(fields);
-        return settings.Remove("name", out var name) && name.Text != connector.Name
-            ? throw connector.Mistake("The setting 'name' differs from the connector's name. Leave it out.")
-            : new(
-                connector.Name,
-                Optional(fields, "state", state => state.OneOf("running", "paused", "stopped").ToUpperInvariant()),
-                settings,
-                connector.Line);
+        if (settings.Remove("name", out var name) && name.Text != connector.Name)
+        {
+            throw connector.Mistake("The setting 'name' differs from the connector's name. Leave it out.");
+        }
+
+        return new(
+            connector.Name,
+            Optional(fields, "state", state => state.OneOf("running", "paused", "stopped").ToUpperInvariant()),
+            settings,
+            connector.Line);
     }
 
     private IEnumerable<SqlResource> StatementsOf(YamlValue script)
@@ -305,7 +339,12 @@ internal sealed class ResourceFile
         try
         {
             var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, NameIn(path))), null, out var invalid);
-            return invalid is null ? text : throw path.Mistake($"Line {invalid} of {path.Text} is not in UTF-8. Save it as UTF-8.");
+            if (invalid is not null)
+            {
+                throw path.Mistake($"Line {invalid} of {path.Text} is not in UTF-8. Save it as UTF-8.");
+            }
+
+            return text;
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

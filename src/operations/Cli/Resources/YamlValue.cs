@@ -24,7 +24,12 @@ internal sealed class YamlValue
     private List<YamlValue>? _items;
     private List<(string Key, YamlValue Value)>? _entries;
 
-    private YamlValue(string file, string name, long line) => (_file, Name, Line) = (file, name, (int)line);
+    private YamlValue(string file, string name, long line)
+    {
+        _file = file;
+        Name = name;
+        Line = (int)line;
+    }
 
     /// <summary>The key that it stands under.</summary>
     public string Name { get; private set; }
@@ -68,9 +73,18 @@ internal sealed class YamlValue
     public IReadOnlyList<(string Key, YamlValue Value)> Entries =>
         _entries ?? throw Mistake($"'{Name}' takes lines of 'name: value'. For none, write {{}}.");
 
-    public int Count => int.TryParse(Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0
-        ? number
-        : throw Mistake($"'{Name}' is a whole number from 1 on.");
+    public int Count
+    {
+        get
+        {
+            if (!int.TryParse(Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number <= 0)
+            {
+                throw Mistake($"'{Name}' is a whole number from 1 on.");
+            }
+
+            return number;
+        }
+    }
 
     private bool IsBlank => _scalar is { Style: ScalarStyle.Plain, Value: "" };
 
@@ -82,7 +96,8 @@ internal sealed class YamlValue
             throw new FileMistake(line, "This line is not in UTF-8. Save the file as UTF-8.");
         }
 
-        var (parser, lines) = (new Parser(new StringReader(text)), text.Split('\n'));
+        var parser = new Parser(new StringReader(text));
+        var lines = text.Split('\n');
         try
         {
             parser.Consume<StreamStart>();
@@ -134,10 +149,13 @@ internal sealed class YamlValue
     public Dictionary<string, YamlValue> Fields(params IReadOnlyList<string> known)
     {
         var fields = (IsBlank ? [] : Entries).ToDictionary(entry => entry.Key, entry => entry.Value);
-        return fields.Values.FirstOrDefault(value => !known.Contains(value.Name)) is { } unknown
-            ? throw unknown.Mistake(
-                $"The key '{unknown.Name}' is unknown here. There are: {string.Join(", ", known)}.{Spelling.Suggest(unknown.Name, known)}")
-            : fields;
+        if (fields.Values.FirstOrDefault(value => !known.Contains(value.Name)) is { } unknown)
+        {
+            throw unknown.Mistake(
+                $"The key '{unknown.Name}' is unknown here. There are: {string.Join(", ", known)}.{Spelling.Suggest(unknown.Name, known)}");
+        }
+
+        return fields;
     }
 
     /// <returns>The choice as the caller writes it, whatever its case in the file.</returns>
@@ -193,7 +211,8 @@ internal sealed class YamlValue
     private static List<(string Key, YamlValue Value)> ReadEntries(
         IParser parser, string file, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
-        var (own, merged) = (new OrderedDictionary<string, YamlValue>(), new List<(string Key, YamlValue Value)>());
+        var own = new OrderedDictionary<string, YamlValue>();
+        var merged = new List<(string Key, YamlValue Value)>();
         while (!parser.TryConsume<MappingEnd>(out _))
         {
             var key = Read(parser, file, "a key", anchors, depth);

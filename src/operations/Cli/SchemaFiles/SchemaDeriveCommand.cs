@@ -27,7 +27,8 @@ public sealed class SchemaDeriveCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = new Arguments(arguments, "--type", "--name");
-        var (path, name) = (options.TheWord("FILE"), options.Find("--name") ?? "Record");
+        var path = options.TheWord("FILE");
+        var name = options.Find("--name") ?? "Record";
         var format = SchemaFile.Parse(options.Find("--type") ?? "avro");
         if (format == SchemaFormat.Protobuf)
         {

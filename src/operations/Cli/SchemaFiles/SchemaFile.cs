@@ -76,21 +76,27 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         }
     }
 
-    internal static SchemaFormat Parse(string type) =>
-        Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) && Enum.IsDefined(format) && !char.IsDigit(type[0])
-        ? format
-        : throw new CommandException(
-            $"'{type}' is no type of schema. --type takes avro, json or protobuf.{Hints.For(type, "avro", "json", "protobuf")}");
+    internal static SchemaFormat Parse(string type)
+    {
+        if (!Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) || !Enum.IsDefined(format) || char.IsDigit(type[0]))
+        {
+            throw new CommandException(
+                $"'{type}' is no type of schema. --type takes avro, json or protobuf.{Hints.For(type, "avro", "json", "protobuf")}");
+        }
+
+        return format;
+    }
 
     private static SchemaReference ParseReference(string text)
     {
         // Split at the first equals sign and the last colon: a name may be a URL, and a subject may begin with its context.
-        var (equals, colon) = (text.IndexOf('='), text.LastIndexOf(':'));
-        return equals > 0
-            && colon > equals + 1
-            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
-            && version > 0
-            ? new SchemaReference(text[..equals], text[(equals + 1)..colon], version)
-            : throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
+        var equals = text.IndexOf('=');
+        var colon = text.LastIndexOf(':');
+        if (equals <= 0 || colon <= equals + 1 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version) || version <= 0)
+        {
+            throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
+        }
+
+        return new SchemaReference(text[..equals], text[(equals + 1)..colon], version);
     }
 }

@@ -47,9 +47,12 @@ internal static class ConnectorFile
         try
         {
             using var document = JsonDocument.Parse(text, Lenient);
-            var root = document.RootElement.ValueKind == JsonValueKind.Object
-                ? document.RootElement
-                : throw new FormatException("It holds no object.");
+            if (document.RootElement.ValueKind != JsonValueKind.Object)
+            {
+                throw new FormatException("It holds no object.");
+            }
+
+            var root = document.RootElement;
             var isWrapped = root.TryGetProperty("config", out var config) && config.ValueKind == JsonValueKind.Object;
             foreach (var warning in isWrapped ? ConnectorKeys.CheckRequest(root) : [])
             {

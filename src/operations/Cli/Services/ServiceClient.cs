@@ -24,7 +24,8 @@ internal sealed class ServiceClient : IDisposable
     public ServiceClient(Service service, string? url, Terminal terminal, ClientSettings? settings = null, TimeSpan? timeout = null)
     {
         url ??= service == Service.Registry ? settings?.Registry : null;
-        (_service, _waiting) = (service, new WaitIndicator(terminal));
+        _service = service;
+        _waiting = new WaitIndicator(terminal);
         if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
         {

@@ -51,7 +51,8 @@ internal static class ServiceHttp
             var inner = new SocketsHttpHandler { MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
             if (stores is not null)
             {
-                var (options, certificates) = (stores.Options, stores.Current);
+                var options = stores.Options;
+                var certificates = stores.Current;
                 inner.SslOptions = new SslClientAuthenticationOptions
                 {
                     ClientCertificateContext = certificates.Identity,

@@ -72,7 +72,8 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 
         var http = ServiceHttp.Open(address, settings);
         // Without the login, because errors print the address.
-        (http.BaseAddress, http.Timeout) = (new UriBuilder(address) { UserName = "", Password = "" }.Uri, Timeout);
+        http.BaseAddress = new UriBuilder(address) { UserName = "", Password = "" }.Uri;
+        http.Timeout = Timeout;
         return http;
     }
 

@@ -30,7 +30,8 @@ internal sealed partial class Completion(Func<SqlClient> client)
     /// <summary>Clears the cached names, which may have changed.</summary>
     public void Forget()
     {
-        (_sources, _functions) = (null, null);
+        _sources = null;
+        _functions = null;
         _columns.Clear();
     }
 

@@ -38,7 +38,8 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
     public void StopSpool()
     {
         _spool?.Dispose();
-        (_spool, Spool) = (null, null);
+        _spool = null;
+        Spool = null;
     }
 
     public void Clear()

@@ -27,7 +27,9 @@ internal sealed class ShellVariables
     /// <returns>The statement with its variables substituted. Undefined variables stay unchanged.</returns>
     public string Substitute(string statement)
     {
-        var (result, scanner, at) = (new StringBuilder(), new SqlScanner(), 0);
+        var result = new StringBuilder();
+        var scanner = new SqlScanner();
+        var at = 0;
         while (statement.IndexOf("${", at, StringComparison.Ordinal) is >= 0 and var start && statement.IndexOf('}', start) is >= 0 and var end)
         {
             Append(statement[at..start]);

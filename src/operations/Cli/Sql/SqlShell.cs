@@ -184,7 +184,8 @@ internal sealed partial class SqlShell : IDisposable
         {
             if (warning != shownWarning)
             {
-                (shownWarning, HasDroppedRecords) = (warning, true);
+                shownWarning = warning;
+                HasDroppedRecords = true;
                 _screen.WriteError($"Warning: {warning}");
             }
         }

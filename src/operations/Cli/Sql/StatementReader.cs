@@ -12,8 +12,10 @@ internal static class StatementReader
     public static async IAsyncEnumerable<(string Text, TextPlace Start)> ReadAsync(
         TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        var (pending, scanner) = (new StringBuilder(), new SqlScanner());
-        var (start, number) = (default(TextPlace), 0);
+        var pending = new StringBuilder();
+        var scanner = new SqlScanner();
+        var start = default(TextPlace);
+        var number = 0;
         // A read from a terminal cannot be cancelled, so WaitAsync abandons it.
         while (await text.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
         {
@@ -25,7 +27,8 @@ internal static class StatementReader
                 if (scanner.Read(character))
                 {
                     yield return (pending.ToString(), start);
-                    (pending, scanner) = (new StringBuilder(), new SqlScanner());
+                    pending = new StringBuilder();
+                    scanner = new SqlScanner();
                 }
                 else if (scanner is { Last: '\0', Place: SqlRegion.Code })
                 {
@@ -38,7 +41,8 @@ internal static class StatementReader
             if (pending.Length <= line.Length + 1 && ShellCommands.Matches(pending.ToString()))
             {
                 yield return (pending.ToString().Trim(), start);
-                (pending, scanner) = (new StringBuilder(), new SqlScanner());
+                pending = new StringBuilder();
+                scanner = new SqlScanner();
             }
         }
 

@@ -29,7 +29,9 @@ internal sealed class TextTable
         bool fills,
         TableSettings settings)
     {
-        (_headers, _areNumbers, _wraps) = (headers, areNumbers, settings.Wraps);
+        _headers = headers;
+        _areNumbers = areNumbers;
+        _wraps = settings.Wraps;
         _widths =
         [
             .. headers.Select((header, column) =>
@@ -87,7 +89,8 @@ internal sealed class TextTable
         }
 
         var parts = new List<string>();
-        var (start, taken) = (0, 0);
+        var start = 0;
+        var taken = 0;
         for (var at = 0; at < text.Length;)
         {
             var length = StringInfo.GetNextTextElementLength(text, at);
@@ -95,7 +98,8 @@ internal sealed class TextTable
             if (taken + wide > width && at > start)
             {
                 parts.Add(text[start..at]);
-                (start, taken) = (at, 0);
+                start = at;
+                taken = 0;
             }
 
             taken += wide;

@@ -12,7 +12,8 @@ internal readonly record struct ByteCount(long Value)
 
     public override string ToString()
     {
-        var (amount, unit) = ((double)Value, 0);
+        var amount = (double)Value;
+        var unit = 0;
         for (; Math.Abs(amount) >= 1024 && unit < Units.Length - 1; unit++)
         {
             amount /= 1024;

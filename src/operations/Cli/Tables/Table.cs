@@ -25,7 +25,8 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
     public void Write(TextWriter text)
     {
         var heads = columns.Select(column => column.Name.ToUpperInvariant()).ToArray();
-        var (areNumbers, lines) = (new bool[columns.Count], new List<string[]> { heads });
+        var areNumbers = new bool[columns.Count];
+        var lines = new List<string[]> { heads };
         foreach (var row in rows)
         {
             var line = new string[columns.Count];

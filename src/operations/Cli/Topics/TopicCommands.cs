@@ -79,7 +79,8 @@ internal static class TopicCommands
                 var first = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
                 var last = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
                 var settings = await session.Admin.DescribeConfigsAsync(ConfigResource.Topic(name)).ConfigureAwait(false);
-                var (firsts, ends) = (await first.ConfigureAwait(false), await last.ConfigureAwait(false));
+                var firsts = await first.ConfigureAwait(false);
+                var ends = await last.ConfigureAwait(false);
                 long? First(PartitionDescription partition) => firsts.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
                 long? End(PartitionDescription partition) => ends.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
                 session.Output.Details(

@@ -176,8 +176,13 @@ internal static class TransactionCommands
         new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
 
     /// <exception cref="CommandException">The text is not a time.</exception>
-    private static DateTimeOffset Before(string text) =>
-        TimeText.TryParse(text, DateTimeOffset.UtcNow, out var time)
-            ? time
-            : throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
+    private static DateTimeOffset Before(string text)
+    {
+        if (!TimeText.TryParse(text, DateTimeOffset.UtcNow, out var time))
+        {
+            throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
+        }
+
+        return time;
+    }
 }

@@ -42,9 +42,13 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
         : null;
 
     /// <param name="next">The first offset that the source lacks.</param>
-    public string? OfRetention(TopicPartition partition, long next) => round.Own.StartOf(partition) is var start && start > next
-        ? $"{partition}: the records from offset {next} to {start - 1} were deleted here before they flowed back."
-        : null;
+    public string? OfRetention(TopicPartition partition, long next)
+    {
+        var start = round.Own.StartOf(partition);
+        return start > next
+            ? $"{partition}: the records from offset {next} to {start - 1} were deleted here before they flowed back."
+            : null;
+    }
 
     /// <summary>What will close the way for records that wait here.</summary>
     public MirrorNote? Outlook()

@@ -55,11 +55,13 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     /// <summary>Reads a range, and tells how many of its offsets compaction has removed, and the size of its largest batch.</summary>
     public async Task<(long Missing, int LargestBytes)> SurveyAsync(long from, long end, CancellationToken cancellation)
     {
-        var (missing, largest) = (0L, 0);
+        var missing = 0L;
+        var largest = 0;
         while (from < end && await FromAsync(from, cancellation) is { Header: var header })
         {
             missing += Math.Clamp(header.BaseOffset, from, end) - from;
-            (from, largest) = (header.NextOffset, Math.Max(largest, header.SizeInBytes));
+            from = header.NextOffset;
+            largest = Math.Max(largest, header.SizeInBytes);
         }
 
         return (missing, largest);

@@ -69,9 +69,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             var response = await OlderVersions.RequestAsync<ProduceResponse>(
                 connection, ApiKey.Produce, newest, request, Cluster.Options.RequestTimeout, cancellation);
             var result = response.Responses.Single().PartitionResponses.Single();
-            return result.ErrorCode == ErrorCode.None
-                ? result.BaseOffset
-                : throw new ClientException(result.ErrorCode, $"The source rejects a batch: {result.ErrorCode}. {result.ErrorMessage}".TrimEnd());
+            if (result.ErrorCode != ErrorCode.None)
+            {
+                throw new ClientException(result.ErrorCode, $"The source rejects a batch: {result.ErrorCode}. {result.ErrorMessage}".TrimEnd());
+            }
+
+            return result.BaseOffset;
         }
     }
 
@@ -90,9 +93,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         var reason = error == ErrorCode.TopicAuthorizationFailed
             ? $"Its topic has {KeyIndexes.ConditionalOnlySetting}=true, so the mirror's user needs AlterConfigs on it, besides Write."
             : response.Message.ErrorMessage;
-        return error == ErrorCode.None && RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
-            ? header.BaseOffset
-            : throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
+        if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
+        {
+            throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
+        }
+
+        return header.BaseOffset;
     }
 
     private async Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)
@@ -117,9 +123,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait, lane);
         var data = response.Message.Responses.SelectMany(topicResponse => topicResponse.Partitions).FirstOrDefault();
         var error = data?.ErrorCode ?? response.Message.ErrorCode;
-        return data is not null && error == ErrorCode.None
-            ? BatchesOf(data, offset)
-            : throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
+        if (data is null || error != ErrorCode.None)
+        {
+            throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
+        }
+
+        return BatchesOf(data, offset);
     }
 
     private List<StoredBatch> BatchesOf(FetchResponse.PartitionData data, long from)

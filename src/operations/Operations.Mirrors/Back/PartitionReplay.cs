@@ -49,7 +49,8 @@ internal sealed class PartitionReplay(
             }
             catch (ClientException e)
             {
-                (_lastWriter, var isBusy) = (null, e.Code == ErrorCode.ConcurrentTransactions);
+                _lastWriter = null;
+                var isBusy = e.Code == ErrorCode.ConcurrentTransactions;
                 if (isBusy)
                 {
                     await Task.Delay(BusyPause, pace.Time, cancellation);
@@ -91,8 +92,15 @@ internal sealed class PartitionReplay(
         return await FollowAsync(TimeSpan.Zero, 0, cancellation) ? null : writer;
     }
 
-    private Task FillAsync(CancellationToken cancellation) =>
-        gapsError is null ? EndAsync(null, commits: false, cancellation) : throw new MirrorRejectedException(gapsError);
+    private Task FillAsync(CancellationToken cancellation)
+    {
+        if (gapsError is not null)
+        {
+            throw new MirrorRejectedException(gapsError);
+        }
+
+        return EndAsync(null, commits: false, cancellation);
+    }
 
     /// <summary>Makes the source write a marker.</summary>
     /// <param name="open">The writer of the transaction that it ends; null for a marker that only takes an offset.</param>
@@ -164,7 +172,8 @@ internal sealed class PartitionReplay(
         await ((Task)Task.WhenAll(responses)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var ((header, bytes), response) in batches.Zip(responses))
         {
-            if (await response is var given && given != header.BaseOffset)
+            var given = await response;
+            if (given != header.BaseOffset)
             {
                 throw new ClientException(ErrorCode.OffsetOutOfRange, $"The source has put the batch of offset {header.BaseOffset} at {given}.");
             }

@@ -25,7 +25,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     /// <exception cref="MirrorRejectedException">Equal offsets cannot be kept.</exception>
     public async Task CheckAsync(FailbackRound round, int lane, long? finalEnd, CancellationToken cancellation)
     {
-        var (start, end) = (round.Source.StartOf(name), round.Source.EndOf(name));
+        var start = round.Source.StartOf(name);
+        var end = round.Source.EndOf(name);
         if (round != _checkedIn && round.Own.EndOf(name) is var ownEnd && ownEnd < Next)
         {
             throw new MirrorRejectedException($"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
@@ -34,7 +35,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
         if (round != _checkedIn && end < Next)
         {
             // The source has lost records, which can flow again.
-            (_tail, checkpoint) = (null, 0);
+            _tail = null;
+            checkpoint = 0;
         }
 
         _checkedIn = round;
@@ -87,7 +89,9 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
 
     private async Task<SourceTail> BeginAsync(FailbackRound round, int lane, CancellationToken cancellation)
     {
-        var (tail, source, start) = (new SourceTail(Next), round.Source.LinkTo(name, lane), round.Source.StartOf(name));
+        var tail = new SourceTail(Next);
+        var source = round.Source.LinkTo(name, lane);
+        var start = round.Source.StartOf(name);
         if (Next == switchOffset)
         {
             var first = Math.Max(start, round.Own.StartOf(name));

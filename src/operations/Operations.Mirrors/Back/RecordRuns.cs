@@ -51,7 +51,12 @@ internal static class RecordRuns
         }
 
         Seal(run, records, runs);
-        return reader.Failed ? throw new InvalidDataException($"The batch at offset {header.BaseOffset} has a malformed record.") : runs;
+        if (reader.Failed)
+        {
+            throw new InvalidDataException($"The batch at offset {header.BaseOffset} has a malformed record.");
+        }
+
+        return runs;
     }
 
     /// <summary>Copies a record with other deltas. Key, value and headers keep their bytes.</summary>

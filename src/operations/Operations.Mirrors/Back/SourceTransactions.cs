@@ -170,8 +170,12 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         var broker = await coordinator.LocateAsync(cancellation);
         var connection = await source.Cluster.ConnectAsync(broker, ConnectionUse.Calls, cancellation, source.Lane);
         var result = await OlderVersions.RequestAsync<T>(connection, key, newest, request, source.Cluster.Options.RequestTimeout, cancellation);
-        return errorOf(result) is var error and not ErrorCode.None
-            ? throw new ClientException(error, $"The source responds to {key} for the transactional id '{IdOf(slot)}' with {error}.")
-            : result;
+        var error = errorOf(result);
+        if (error != ErrorCode.None)
+        {
+            throw new ClientException(error, $"The source responds to {key} for the transactional id '{IdOf(slot)}' with {error}.");
+        }
+
+        return result;
     }
 }

@@ -76,7 +76,12 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         }
 
         // Where no batch follows below our end, the records are gone here.
-        var next = header.IsTransactional ? await own.FromAsync(header.BaseOffset, cancellation) : throw Foreign();
+        if (!header.IsTransactional)
+        {
+            throw Foreign();
+        }
+
+        var next = await own.FromAsync(header.BaseOffset, cancellation);
         if (next is null && header.LastOffset >= own.StableEnd)
         {
             throw Foreign();

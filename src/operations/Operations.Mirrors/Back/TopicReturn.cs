@@ -36,8 +36,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <returns>Whether the source has all records up to those ends.</returns>
     public async Task<bool> RunAsync(MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
-        var (began, isAskedFor) = (time.GetTimestamp(), topic.State != MirrorState.Switched);
-        (IsBusy, _rest) = (false, (topic.Epoch, began, isAskedFor ? TimeSpan.Zero : WatchInterval));
+        var began = time.GetTimestamp();
+        var isAskedFor = topic.State != MirrorState.Switched;
+        IsBusy = false;
+        _rest = (topic.Epoch, began, isAskedFor ? TimeSpan.Zero : WatchInterval);
         try
         {
             var obstacles = new FailbackBlockers(topic, round);
@@ -53,7 +55,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         catch (Exception e) when (IsPermanent(e))
         {
             // A survey reads all that waits, and must not run all the time.
-            (_isCleared, _rest) = (false, (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began))));
+            _isCleared = false;
+            _rest = (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began)));
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isAskedFor);
             if (finalEnds is not null)
             {

@@ -16,7 +16,8 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         var own = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation).ConfigureAwait(false);
         var groups = (await ListSourceAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(own)
             .Where(group => context.Settings.TakesGroup(group.Name));
-        var (source, here) = (new Dictionary<(string Group, string Name), string>(), new Dictionary<(string Group, string Name), string>());
+        var source = new Dictionary<(string Group, string Name), string>();
+        var here = new Dictionary<(string Group, string Name), string>();
         var errors = new List<ClientException>();
         foreach (var some in groups.Chunk(OffsetTransfer.GroupsAtOnce))
         {

@@ -18,7 +18,8 @@ internal static class OffsetReturn
             return [];
         }
 
-        var (transfer, source) = (new OffsetTransfer(context, topics), context.Source.Admin);
+        var transfer = new OffsetTransfer(context, topics);
+        var source = context.Source.Admin;
         var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
         var portions = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false)).ToList();
         positions?.Retain(portions.SelectMany(portion => portion.Groups).Select(group => group.Id));

@@ -141,7 +141,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         IEnumerable<LocalGroup> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
         Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> held, CancellationToken cancellation)
     {
-        var (changes, areShare) = (new Dictionary<string, List<MirroredOffsetChange>>(), false);
+        var changes = new Dictionary<string, List<MirroredOffsetChange>>();
+        var areShare = false;
         var starts = await PartitionOffsets.FindAsync(
             context.Own, [.. held.Keys.SelectMany(group => source[group].Keys).Distinct()], OffsetSpec.Earliest, cancellation);
         foreach (var group in groups.Where(group => source.GetValueOrDefault(group.Id) is { Count: > 0 }))
@@ -197,10 +198,12 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source, IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
         IReadOnlyDictionary<TopicPartition, long> starts, CancellationToken cancellation)
     {
-        var (changes, taken) = (new List<MirroredOffsetChange>(), new Dictionary<TopicPartition, long>());
+        var changes = new List<MirroredOffsetChange>();
+        var taken = new Dictionary<TopicPartition, long>();
         foreach (var (partition, there) in source)
         {
-            var (here, limit) = (group.Offsets.GetValueOrDefault(partition), LimitOf(partition)!.Value);
+            var here = group.Offsets.GetValueOrDefault(partition);
+            var limit = LimitOf(partition)!.Value;
             CommittedOffset? safe = (released ?? source).TryGetValue(partition, out var found) ? found : null;
             var bounds = BoundsOf(partition, Math.Min(starts.GetValueOrDefault(partition), limit));
             var offset = PositionRule.Choose(there.Offset, safe?.Offset, here?.Offset, bounds);

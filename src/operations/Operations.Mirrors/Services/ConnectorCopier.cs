@@ -37,8 +37,10 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         _own ??= openWorker() ?? (context.Settings.Find(OwnUrl) is { } url ? SourceService.Open(context.Settings, url) : null)
             ?? throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
-        var (source, own) = (SourceOf(context), OwnWorker(_own));
-        var (originals, copies) = (await ListedConnector.ListAsync(source, cancellation), await ListedConnector.ListAsync(own, cancellation));
+        var source = SourceOf(context);
+        var own = OwnWorker(_own);
+        var originals = await ListedConnector.ListAsync(source, cancellation);
+        var copies = await ListedConnector.ListAsync(own, cancellation);
         var notes = new List<MirrorNote>();
         foreach (var original in originals.Values.OrderBy(original => original.Name, StringComparer.Ordinal))
         {
@@ -133,7 +135,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private async Task<MirrorNote?> CopyAsync(
         MirrorContext context, ListedConnector original, ListedConnector? copy, JsonService source, JsonService own, CancellationToken cancellation)
     {
-        var (name, mark) = (original.Name, copy is null ? null : MarkOf(copy, context));
+        var name = original.Name;
+        var mark = copy is null ? null : MarkOf(copy, context);
         if (copy is not null && mark is null)
         {
             return original.IsStopped ? null

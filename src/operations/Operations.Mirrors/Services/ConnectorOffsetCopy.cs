@@ -115,7 +115,8 @@ internal sealed class ConnectorOffsetCopy
             return (null, "Not all partitions that it reads have a leader here.");
         }
 
-        var (wanted, isBehind) = (new Dictionary<string, string>(), false);
+        var wanted = new Dictionary<string, string>();
+        var isBehind = false;
         foreach (var (key, partition, offset) in read)
         {
             // What the source got after a cutover is not what this cluster has at these offsets.

@@ -25,7 +25,8 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
             ?? throw new ServiceException(0, "The worker does not list its connectors with their settings. Kafka Connect 3.5 or later is needed.");
         return all.Where(pair => pair.Value?["info"]?["config"] is JsonObject).ToDictionary(pair => pair.Key, pair =>
         {
-            var (info, status) = (pair.Value!["info"]!, pair.Value["status"]);
+            var info = pair.Value!["info"]!;
+            var status = pair.Value["status"];
             var settings = info["config"]!.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
             settings.Remove(MarkSetting, out var mark);
             settings["name"] = pair.Key;

@@ -21,7 +21,8 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
     /// <exception cref="StartupException">A value is invalid.</exception>
     internal static MaskSettings? Read(Dictionary<string, string> own)
     {
-        var (tags, fields) = (ListOf(TagsKey), ListOf(FieldsKey));
+        var tags = ListOf(TagsKey);
+        var fields = ListOf(FieldsKey);
         var users = own.Users(ExceptKey);
         try
         {

@@ -26,7 +26,8 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
 
     public StoredMirror? Find(string name)
     {
-        var (image, shown) = (metadata.Current, _shown);
+        var image = metadata.Current;
+        var shown = _shown;
         if (!ReferenceEquals(image.Mirrors, shown.Image.Mirrors) || image.TopicsById != shown.Image.TopicsById)
         {
             _shown = shown = new Shown(image, new());

@@ -128,7 +128,8 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
     {
         lock (_gate)
         {
-            if (broker.Metadata.Current.Mirrors is var mirrors && !ReferenceEquals(mirrors, _known))
+            var mirrors = broker.Metadata.Current.Mirrors;
+            if (!ReferenceEquals(mirrors, _known))
             {
                 _known = mirrors;
                 _running ??= SupervisedLoop.Restarts((error, pause) => ModuleLog.MirrorsFailed(_logger, pause, error))
@@ -142,7 +143,8 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
     {
         while (true)
         {
-            var (changed, isLeader) = (_host.Changed, broker.ReportsForCluster);
+            var changed = _host.Changed;
+            var isLeader = broker.ReportsForCluster;
             await EndAsync(link => link.FindContext() is null, allSupervisors: !isLeader);
             foreach (var mirror in broker.Metadata.Current.Mirrors.ByName.Keys.Select(_host.Find).OfType<StoredMirror>())
             {

@@ -59,8 +59,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     /// <summary>A subject follows as long as its topic does. Any other follows until the last topic is switched.</summary>
     private static Func<string, bool> FollowedIn(MirrorContext context)
     {
-        var (names, following) =
-            (context.Topics.Select(topic => topic.Name).ToHashSet(), context.Topics.Where(Follows).Select(topic => topic.Name).ToHashSet());
+        var names = context.Topics.Select(topic => topic.Name).ToHashSet();
+        var following = context.Topics.Where(Follows).Select(topic => topic.Name).ToHashSet();
         return subject =>
             TopicOf(subject, names) is { } topic && names.Contains(topic) ? following.Contains(topic) : following.Count > 0 || names.Count == 0;
     }

@@ -29,7 +29,12 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
         lock (_gate)
         {
             Follow();
-            return _open.TryGetValue(mirror, out var open) ? open.Mirror : throw new InvalidOperationException("The mirror copies no schemas.");
+            if (!_open.TryGetValue(mirror, out var open))
+            {
+                throw new InvalidOperationException("The mirror copies no schemas.");
+            }
+
+            return open.Mirror;
         }
     }
 
@@ -43,7 +48,8 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
 
     private void Follow()
     {
-        if (metadata.Current.Mirrors is var mirrors && ReferenceEquals(mirrors, _known))
+        var mirrors = metadata.Current.Mirrors;
+        if (ReferenceEquals(mirrors, _known))
         {
             return;
         }

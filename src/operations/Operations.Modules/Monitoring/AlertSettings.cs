@@ -30,8 +30,14 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
                 ? TimeSpan.FromMilliseconds(age)
                 : null));
 
-    private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }
-        ? url
-        : throw new StartupException(
-            $"{WebhookKey} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");
+    private static Uri UrlOf(string text)
+    {
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+        {
+            throw new StartupException(
+                $"{WebhookKey} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");
+        }
+
+        return url;
+    }
 }

@@ -17,7 +17,9 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
     /// <exception cref="TaskCanceledException">It does not respond in time.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellation)
     {
-        var (danger, problem, remedy) = (alert.Finding.DangerName, alert.Finding.Problem, alert.Finding.Remedy);
+        var danger = alert.Finding.DangerName;
+        var problem = alert.Finding.Problem;
+        var remedy = alert.Finding.Remedy;
         using var content = JsonContent.Create(new
         {
             text = Escape(SafeText.Line(alert.Until is null ? $"{alert.Finding}" : $"passed: {problem}")),

@@ -14,9 +14,12 @@ public sealed class MonitoringModule : NodeModule
     public override object ReadSettings(GivenSettings given)
     {
         var settings = AlertSettings.Read(given.Own);
-        return settings.Webhook is not null && !given.HasBroker
-            ? throw new StartupException($"{AlertSettings.WebhookKey} needs the role 'broker': the brokers send the alerts of a cluster.")
-            : settings;
+        if (settings.Webhook is not null && !given.HasBroker)
+        {
+            throw new StartupException($"{AlertSettings.WebhookKey} needs the role 'broker': the brokers send the alerts of a cluster.");
+        }
+
+        return settings;
     }
 
     public override void AddTo(NodeContext node)

@@ -17,12 +17,14 @@ internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IM
     {
         if (!cluster.ReportsForCluster)
         {
-            (_connectors, _queries) = ([], []);
+            _connectors = [];
+            _queries = [];
             return;
         }
 
         // A service that does not respond gives no items, so that a stale state does not look current.
-        var (connectors, queries) = (work.Reader.ConnectorsAsync(cancellation), work.Reader.QueriesAsync(cancellation));
+        var connectors = work.Reader.ConnectorsAsync(cancellation);
+        var queries = work.Reader.QueriesAsync(cancellation);
         (_connectors, _queries) = ((await connectors).Items, (await queries).Items);
     }
 

@@ -17,9 +17,13 @@ public sealed class AccessExplainer
     private readonly Requester _client;
 
     /// <param name="rules">All rules of the cluster.</param>
-    private AccessExplainer(AccessQuery query, IReadOnlyList<AclRule> rules, AccessPolicy policy) =>
-        (_query, _rules, _policy, _client) =
-            (query, rules, policy, new Requester(PrincipalOf(query), query.Host ?? ""));
+    private AccessExplainer(AccessQuery query, IReadOnlyList<AclRule> rules, AccessPolicy policy)
+    {
+        _query = query;
+        _rules = rules;
+        _policy = policy;
+        _client = new Requester(PrincipalOf(query), query.Host ?? "");
+    }
 
     /// <summary>Whether the broker has a directory, and cannot tell the user's groups from it.</summary>
     private bool IsDirectoryUnreachable => _policy.Directory is GroupsReport { Groups: null };
@@ -42,9 +46,12 @@ public sealed class AccessExplainer
     {
         if (query.Host is { } host)
         {
-            query = RuleText.IsAddress(host)
-                ? query with { Host = SpellingOf(IPAddress.Parse(host)) }
-                : throw new FormatException($"'{host}' is no IP address. Brokers know a client by its address, such as 10.0.0.7, not by a name.");
+            if (!RuleText.IsAddress(host))
+            {
+                throw new FormatException($"'{host}' is no IP address. Brokers know a client by its address, such as 10.0.0.7, not by a name.");
+            }
+
+            query = query with { Host = SpellingOf(IPAddress.Parse(host)) };
         }
 
         if (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } rules)

@@ -16,7 +16,8 @@ public sealed record RoleBinding(Role Role, IReadOnlyList<AclRule> Rules)
         var bindings = new List<RoleBinding>();
         foreach (var ofOne in rules.Where(rule => rule is { Permission: AclPermission.Allow, Host: "*" }).GroupBy(rule => rule.Principal))
         {
-            var (held, explained) = (ofOne.ToHashSet(), new HashSet<AclRule>());
+            var held = ofOne.ToHashSet();
+            var explained = new HashSet<AclRule>();
             var resources = ofOne.DistinctBy(rule => (rule.ResourceType, rule.ResourceName, rule.Pattern)).ToList();
             foreach (var role in Role.Predefined)
             {

@@ -48,7 +48,8 @@ public static class RuleText
     /// <param name="prefixed">How the user asks for a prefix, such as <c>--prefixed</c>.</param>
     public static IEnumerable<string> WarningsFor(AclRule rule, string prefixed)
     {
-        var (name, type) = (rule.ResourceName, WordOf(rule.ResourceType));
+        var name = rule.ResourceName;
+        var type = WordOf(rule.ResourceType);
         if (name != "*" && name.IndexOf('*') is >= 0 and var star)
         {
             yield return $"The * in '{name}' is no wildcard: the ACL is only for "

@@ -48,7 +48,9 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
 
     private static List<BrokerState> BrokersOf(ClusterHealth health)
     {
-        var (leads, replicas, inSync) = (new Dictionary<int, int>(), new Dictionary<int, int>(), new Dictionary<int, int>());
+        var leads = new Dictionary<int, int>();
+        var replicas = new Dictionary<int, int>();
+        var inSync = new Dictionary<int, int>();
         foreach (var partition in health.Facts.Topics.SelectMany(topic => topic.Topic.Partitions))
         {
             Count(leads, partition.Leader is { } leader ? [leader] : []);

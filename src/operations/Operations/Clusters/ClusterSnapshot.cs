@@ -94,7 +94,8 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
             return this;
         }
 
-        var (records, bytes) = (0L, 0L);
+        var records = 0L;
+        var bytes = 0L;
         foreach (var (then, now) in before.Numbers.Zip(Numbers))
         {
             records += then.End < 0 || now.End < 0 ? 0 : Math.Max(0, now.End - then.End);

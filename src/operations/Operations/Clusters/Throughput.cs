@@ -6,7 +6,9 @@ public readonly record struct Throughput(DateTimeOffset From, double RecordsPerS
     /// <summary>The average of the rates that overlap a step, weighted by the length of the overlap.</summary>
     internal static Throughput Of(IReadOnlyList<Total> totals, DateTimeOffset from, DateTimeOffset until)
     {
-        var (records, bytes, covered) = (0.0, 0.0, 0.0);
+        var records = 0.0;
+        var bytes = 0.0;
+        var covered = 0.0;
         foreach (var total in totals)
         {
             var seconds = ((total.Until < until ? total.Until : until) - (total.From > from ? total.From : from)).TotalSeconds;

@@ -175,8 +175,12 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         const string wanted = "An offset is a JSON object with at least one field.";
         try
         {
-            return JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false })
-                is JsonObject { Count: > 0 } offset ? offset : throw new FormatException(wanted);
+            if (JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject { Count: > 0 } offset)
+            {
+                throw new FormatException(wanted);
+            }
+
+            return offset;
         }
         catch (JsonException e)
         {

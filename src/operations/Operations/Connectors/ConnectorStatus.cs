@@ -118,7 +118,8 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
     /// <param name="settings">Null leaves the class unknown, and assumes the usual group.</param>
     public static ConnectorStatus Of(JsonNode status, IReadOnlyDictionary<string, string?>? settings = null)
     {
-        var (name, kind) = ((string)status["name"]!, (string?)status["type"] ?? "unknown");
+        var name = (string)status["name"]!;
+        var kind = (string?)status["type"] ?? "unknown";
         return new(
             name,
             kind,

@@ -132,8 +132,11 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         await using var reader = new WindowReader(client, Topic, partitions: 1);
         var window = new Dictionary<int, (long, long)> { [shown.Partition] = (shown.Offset, shown.Offset + 1) };
         var raw = await reader.StreamAsync(window, _ => { }, cancellation).Take(1).ToListAsync(cancellation).ConfigureAwait(false);
-        return raw is [{ Damage: null, Record: var record }] && record.Offset == shown.Offset && shown.Topic == Topic
-            ? record
-            : throw new InvalidOperationException($"The dead letter at offset {shown.Offset} is no longer in {Topic}.");
+        if (raw is not [{ Damage: null, Record: var record }] || record.Offset != shown.Offset || shown.Topic != Topic)
+        {
+            throw new InvalidOperationException($"The dead letter at offset {shown.Offset} is no longer in {Topic}.");
+        }
+
+        return record;
     }
 }

@@ -18,7 +18,8 @@ internal static partial class FailureTrace
             }
         }
 
-        var (first, deepest) = (messages[0], messages[^1]);
+        var first = messages[0];
+        var deepest = messages[^1];
         // If the exception has no message, use its class name.
         return first.Length + deepest.Length == 0 ? trace.Split('\n')[0].Trim()
             : deepest.Length == 0 || first.Contains(deepest, StringComparison.Ordinal) ? first

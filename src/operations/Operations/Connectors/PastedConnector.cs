@@ -56,9 +56,12 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
         {
             var root = JsonElement.ParseValue(ref reader);
             var end = (int)reader.BytesConsumed;
-            return MoreJson().IsMatch(Encoding.UTF8.GetString(bytes.AsSpan(end)))
-                ? throw ErrorAt(end - 1, "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.")
-                : root;
+            if (MoreJson().IsMatch(Encoding.UTF8.GetString(bytes.AsSpan(end))))
+            {
+                throw ErrorAt(end - 1, "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.");
+            }
+
+            return root;
         }
         catch (JsonException e)
         {

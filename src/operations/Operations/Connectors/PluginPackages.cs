@@ -34,7 +34,8 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
     /// <summary>Reads a package in a worker's response.</summary>
     public static PluginPackageInfo Of(JsonNode json)
     {
-        var (version, state) = ((string)json["version"]!, (string)json["state"]!);
+        var version = (string)json["version"]!;
+        var state = (string)json["state"]!;
         return new((string)json["id"]!, version, (string?)json["description"] ?? "", [.. Items(json["types"]).Select(kind => (string)kind!)], state)
         {
             Support = (string?)json["support"] ?? (state == "BUILT_IN" ? "built-in" : "community"),

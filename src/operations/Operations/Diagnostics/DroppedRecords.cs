@@ -45,7 +45,8 @@ internal sealed class DroppedRecords : ICheck
             return null;
         }
 
-        var (kind, read) = (subject.Kind.ToString().ToLowerInvariant(), Math.Max(dropped.Recent, dropped.RecentRead));
+        var kind = subject.Kind.ToString().ToLowerInvariant();
+        var read = Math.Max(dropped.Recent, dropped.RecentRead);
         var problem = string.Create(
             CultureInfo.InvariantCulture,
             $"The {kind} {subject.Name} has dropped {dropped.Recent} of {read} records within {DropReport.Window.TotalMinutes} min.");

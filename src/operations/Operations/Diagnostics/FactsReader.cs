@@ -42,7 +42,8 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         // Requests for mirrors and groups would only wait for their timeouts.
         var lacksQuorum = responding.Count > 0 && responding.TrueForAll(broker => broker.IsCutOff);
         var mirrors = lacksQuorum ? Task.FromResult(new Listing<MirrorStatus>([], NoQuorum)) : _admin.SurveyMirrorsAsync(Timeout, cancellation);
-        var (connectors, queries) = (ConnectorsAsync(responding, cancellation), QueriesAsync(responding, cancellation));
+        var connectors = ConnectorsAsync(responding, cancellation);
+        var queries = QueriesAsync(responding, cancellation);
         var limits = responding.Select(broker => broker.Report?.Limits).OfType<LagLimits>().FirstOrDefault(LagLimits.Default);
         var resources = facts.Topics.Select(topic => ConfigResource.Topic(topic.Topic.Name))
             .Concat(security is null ? [] : responding.Select(broker => ConfigResource.Broker(broker.Id)));

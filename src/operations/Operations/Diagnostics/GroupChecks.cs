@@ -55,14 +55,16 @@ internal sealed class LateGroups : ICheck
 
     private static Finding? Late(Facts facts, GroupFacts group, GroupOwner? owner)
     {
-        var (lag, limits) = (group.Lag, facts.Limits);
+        var lag = group.Lag;
+        var limits = facts.Limits;
         // A sink commits when it has written a whole file, which may rightly take hours. The figures stay out of the sentence, so that it stays
         // the same while the problem lasts.
         var late = lag.Records > limits.Records ? $"a lag of more than {limits.Records} records"
             : owner?.Subject.Kind != SubjectKind.Connector && lag.Age(facts.At) > limits.Age
                 ? $"a time lag of more than {TextOf(limits.Age!.Value)}"
             : null;
-        var (name, word) = (NameOf(lag, owner), Checks.Word(lag.Group));
+        var name = NameOf(lag, owner);
+        var word = Checks.Word(lag.Group);
         return late is null ? null
             : owner is not null
                 ? new(Danger.Warning, $"{name} has {late}.", $"It needs more tasks or nodes if it does not catch up: milena group describe {word}")

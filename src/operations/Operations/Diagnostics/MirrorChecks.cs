@@ -35,7 +35,8 @@ internal sealed class HeldUpMirrors : ICheck
             return null;
         }
 
-        var (first, why) = (stopped[0].Name, Checks.Sentence(stopped[0].Error!));
+        var first = stopped[0].Name;
+        var why = Checks.Sentence(stopped[0].Error!);
         var finding = GetsNothing(mirror)
             ? new Finding(
                 Danger.Serious,

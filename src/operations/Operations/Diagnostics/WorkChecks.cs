@@ -11,7 +11,8 @@ public sealed class FailedConnectors : ICheck
     /// <returns>Null if nothing is wrong with the connector.</returns>
     public static Finding? Of(ConnectorFacts connector)
     {
-        var (name, word) = (connector.Name, Checks.Word(connector.Name));
+        var name = connector.Name;
+        var word = Checks.Word(connector.Name);
         var finding = connector.Condition switch
         {
             Condition.Failed => new Finding(

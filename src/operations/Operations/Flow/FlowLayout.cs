@@ -27,14 +27,17 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
         var parts = map.Parts().Select(part => (part.Boxes, Graph: new LayeredGraph(part))).ToList();
         var widths = parts.SelectMany(part => part.Boxes.Select((box, node) => (Column: part.Graph.ColumnOf(node), Width: widthOf(box))))
             .ToLookup(box => box.Column, box => box.Width);
-        var (columns, right) = (new List<(double X, double Width)>(), -ColumnGap);
+        var columns = new List<(double X, double Width)>();
+        var right = -ColumnGap;
         while (columns.Count < parts.Select(part => part.Graph.Columns).DefaultIfEmpty().Max())
         {
             columns.Add((right + ColumnGap, widths[columns.Count].DefaultIfEmpty().Max()));
             right += ColumnGap + columns[^1].Width;
         }
 
-        var (boxes, lines, bottom) = (new List<PlacedBox>(), new List<PlacedLine>(), -PartGap);
+        var boxes = new List<PlacedBox>();
+        var lines = new List<PlacedLine>();
+        var bottom = -PartGap;
         foreach (var (own, graph) in parts)
         {
             graph.Order(Sweeps);
@@ -55,7 +58,8 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
         var points = new List<(double X, double Y)>();
         for (var step = 0; step + 1 < way.Nodes.Count; step++)
         {
-            var (from, to) = (way.Nodes[step], way.Nodes[step + 1]);
+            var from = way.Nodes[step];
+            var to = way.Nodes[step + 1];
             var (x, width) = columns[graph.ColumnOf(from)];
             points.Add((x + width, middles[from]));
             points.Add((columns[graph.ColumnOf(to)].X, middles[to]));

@@ -155,7 +155,8 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
 
     private static HashSet<string> Follow(string start, ILookup<string, string> next)
     {
-        var (seen, open) = (new HashSet<string> { start }, new Stack<string>([start]));
+        var seen = new HashSet<string> { start };
+        var open = new Stack<string>([start]);
         while (open.TryPop(out var id))
         {
             foreach (var text in next[id].Where(seen.Add))

@@ -70,7 +70,9 @@ public sealed record FlowSnapshot(
     /// <summary>The flow, without topics that nothing reads or writes as far as the cluster knows.</summary>
     public FlowMap ToMap()
     {
-        var (boxes, lines, ofOthers) = (new Dictionary<string, FlowBox>(), new HashSet<FlowLine>(), new HashSet<string>());
+        var boxes = new Dictionary<string, FlowBox>();
+        var lines = new HashSet<FlowLine>();
+        var ofOthers = new HashSet<string>();
         var rates = Topics.ToDictionary(topic => topic.Name, topic => topic.RecordsPerSecond);
         foreach (var mirror in Mirrors)
         {

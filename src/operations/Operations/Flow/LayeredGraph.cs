@@ -56,7 +56,8 @@ internal sealed class LayeredGraph
     /// <summary>Changes the order within columns until few lines cross.</summary>
     public void Order(int sweeps)
     {
-        var (best, fewest) = (_order.Select(column => column.ToArray()).ToArray(), Crossings());
+        var best = _order.Select(column => column.ToArray()).ToArray();
+        var fewest = Crossings();
         for (var sweep = 0; sweep < sweeps && fewest > 0; sweep++)
         {
             var isForward = sweep % 2 == 0;
@@ -71,9 +72,11 @@ internal sealed class LayeredGraph
                 _order[column] = [.. _order[column].OrderBy(node => wishes[node])];
             }
 
-            if (Crossings() is var crossings && crossings < fewest)
+            var crossings = Crossings();
+            if (crossings < fewest)
             {
-                (best, fewest) = (_order.Select(nodes => nodes.ToArray()).ToArray(), crossings);
+                best = _order.Select(nodes => nodes.ToArray()).ToArray();
+                fewest = crossings;
             }
         }
 
@@ -118,7 +121,8 @@ internal sealed class LayeredGraph
     /// </summary>
     private static void Settle(List<int> column, List<double> wishes, Func<int, double> capacityOf, double[] middles)
     {
-        var (offsets, offset) = (new double[column.Count], 0.0);
+        var offsets = new double[column.Count];
+        var offset = 0.0;
         var blocks = new List<(double Sum, int Count)>();
         for (var at = 0; at < column.Count; at++)
         {
@@ -184,7 +188,8 @@ internal sealed class LayeredGraph
     {
         var next = lines.Select((line, at) => (line, at)).ToLookup(entry => entry.line.From, entry => entry.at);
         var hasBeginning = lines.Select(line => line.To).ToHashSet();
-        var (state, turned) = (new byte[count], new HashSet<int>());
+        var state = new byte[count];
+        var turned = new HashSet<int>();
         const byte open = 1, done = 2;
         foreach (var start in Enumerable.Range(0, count).OrderBy(hasBeginning.Contains))
         {
@@ -228,7 +233,8 @@ internal sealed class LayeredGraph
     /// <summary>Puts each node one column after its last predecessor. A node without predecessors goes directly before its first successor.</summary>
     private static int[] ColumnsOf(int count, IReadOnlyList<(int From, int To)> lines)
     {
-        var (columns, waiting) = (new int[count], new int[count]);
+        var columns = new int[count];
+        var waiting = new int[count];
         var next = lines.ToLookup(line => line.From, line => line.To);
         foreach (var (_, to) in lines)
         {

@@ -31,7 +31,8 @@ public static class GroupInspection
             var lagging = client.LagOfGroupAsync(group, withTimes, cancellation);
             var described = client.Admin.DescribeGroupAsync(group, cancellation: cancellation);
             await Task.WhenAll(described, lagging).ConfigureAwait(false);
-            var (description, lag) = (described.Result, lagging.Result);
+            var description = described.Result;
+            var lag = lagging.Result;
             var lags = lag.Partitions.ToDictionary(partition => partition.Partition);
             var members = description.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
                 .ToLookup(entry => entry.partition, entry => entry.member);

@@ -19,7 +19,12 @@ public readonly record struct ResetTarget
     private readonly long _number;
     private readonly DateTimeOffset _time;
 
-    private ResetTarget(Kind kind, long number = 0, DateTimeOffset time = default) => (_kind, _number, _time) = (kind, number, time);
+    private ResetTarget(Kind kind, long number = 0, DateTimeOffset time = default)
+    {
+        _kind = kind;
+        _number = number;
+        _time = time;
+    }
 
     /// <summary>At the first record that is left.</summary>
     public static ResetTarget Earliest { get; } = new(Kind.Earliest);

@@ -14,14 +14,16 @@ public static class ReassignmentPlan
         IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions, IReadOnlyDictionary<int, string?> brokers, int? replicas = null)
     {
         int Wanted(IReadOnlyList<int> now) => replicas ?? now.Count;
-        if (partitions.Values.Select(Wanted).DefaultIfEmpty().Max() is var max && (max > brokers.Count || replicas < 1))
+        var max = partitions.Values.Select(Wanted).DefaultIfEmpty().Max();
+        if ((max > brokers.Count || replicas < 1))
         {
             throw new ArgumentException($"{brokers.Count} brokers cannot hold {max} replicas of each partition.", nameof(brokers));
         }
 
         // No broker keeps more than its share, so that new brokers get theirs.
         var share = brokers.Count == 0 ? 0 : (partitions.Values.Sum(Wanted) + brokers.Count - 1) / brokers.Count;
-        var (holds, leads) = (brokers.Keys.ToDictionary(broker => broker, _ => 0), brokers.Keys.ToDictionary(broker => broker, _ => 0));
+        var holds = brokers.Keys.ToDictionary(broker => broker, _ => 0);
+        var leads = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var kept = new Dictionary<TopicPartition, List<int>>();
         foreach (var (partition, now) in InOrder(partitions))
         {

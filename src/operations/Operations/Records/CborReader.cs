@@ -20,7 +20,8 @@ internal static class CborReader
             return null;
         }
 
-        var (cbor, buffer) = (new Reader(data, CborConformanceMode.Strict), new ArrayBufferWriter<byte>());
+        var cbor = new Reader(data, CborConformanceMode.Strict);
+        var buffer = new ArrayBufferWriter<byte>();
         try
         {
             using var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson);

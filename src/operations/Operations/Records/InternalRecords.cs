@@ -30,7 +30,8 @@ internal static class InternalRecords
             return null;
         }
 
-        var (type, body) = (BinaryPrimitives.ReadInt16BigEndian(key), key[2..].ToArray());
+        var type = BinaryPrimitives.ReadInt16BigEndian(key);
+        var body = key[2..].ToArray();
         var (version, data) = value is { Length: >= 2 } ? (BinaryPrimitives.ReadInt16BigEndian(value), value.AsMemory(2)) : ((short)-1, default);
         if (topic == Transactions)
         {

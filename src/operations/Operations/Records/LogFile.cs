@@ -127,7 +127,12 @@ public static class LogFile
                     headers));
             }
 
-            return reader.Failed ? throw new FormatException("A record in the batch is damaged.") : records;
+            if (reader.Failed)
+            {
+                throw new FormatException("A record in the batch is damaged.");
+            }
+
+            return records;
         }
         finally
         {

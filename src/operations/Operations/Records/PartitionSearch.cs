@@ -118,7 +118,8 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
             _low = Math.Max(_low, _window.To);
         }
 
-        (_passed, _leftOut) = (0, null);
+        _passed = 0;
+        _leftOut = null;
     }
 
     /// <summary>Called when the search is stopped. A backward search reads an unfinished range again, because its newest part is missing.</summary>
@@ -127,7 +128,9 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         if (_passed > 0)
         {
             _found.Clear();
-            (_foundBytes, _passed, _leftOut) = (0, 0, null);
+            _foundBytes = 0;
+            _passed = 0;
+            _leftOut = null;
         }
     }
 

@@ -16,7 +16,11 @@ public sealed class RecordCondition
 {
     private readonly Expression _root;
 
-    private RecordCondition(string text, Expression root) => (Text, _root) = (text, root);
+    private RecordCondition(string text, Expression root)
+    {
+        Text = text;
+        _root = root;
+    }
 
     public string Text { get; }
 

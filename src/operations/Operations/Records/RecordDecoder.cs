@@ -42,7 +42,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         {
             key = new ShownPart(PartFormat.Internal, known.Key, id.Length);
             value = known.Value is null ? null : new ShownPart(PartFormat.Internal, known.Value, record.Value!.Length);
-            (key, value, meaning) = (mask?.Key.Apply(key) ?? key, mask?.Value.Apply(value) ?? value, known.Meaning);
+            key = mask?.Key.Apply(key) ?? key;
+            value = mask?.Value.Apply(value) ?? value;
+            meaning = known.Meaning;
         }
         else
         {

@@ -32,7 +32,8 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
 
     private bool MayMatch(ShownRecord record)
     {
-        var (isKeyUnread, isValueUnread) = (record.Key is { IsUnread: true }, record.Value is { IsUnread: true });
+        var isKeyUnread = record.Key is { IsUnread: true };
+        var isValueUnread = record.Value is { IsUnread: true };
         if (!isKeyUnread && !isValueUnread)
         {
             return false;

@@ -31,8 +31,14 @@ public sealed class RecordTail : IAsyncDisposable
     private readonly Dictionary<int, long> _positions;
     private double _recordBytes = 1024;
 
-    internal RecordTail(TopicReader reader, WindowReader windows, RecordDecoder decoder, RecordQuery query, Dictionary<int, long> positions) =>
-        (_reader, _windows, _decoder, _query, _positions) = (reader, windows, decoder, query, positions);
+    internal RecordTail(TopicReader reader, WindowReader windows, RecordDecoder decoder, RecordQuery query, Dictionary<int, long> positions)
+    {
+        _reader = reader;
+        _windows = windows;
+        _decoder = decoder;
+        _query = query;
+        _positions = positions;
+    }
 
     /// <summary>Waits for new records, for at most two seconds.</summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
@@ -60,7 +66,9 @@ public sealed class RecordTail : IAsyncDisposable
         // Read the newest records, and share the budget equally among the partitions that have new ones.
         var budget = Math.Min(_query.MaxRecords * (_query.Filter.IsEmpty ? 1L : FilteredForOne), (long)(MaxStepBytes / _recordBytes));
         var share = Math.Max(1, budget / ends.Count);
-        var (records, searched, bytes) = (new List<ShownRecord>(), 0L, 0L);
+        var records = new List<ShownRecord>();
+        var searched = 0L;
+        var bytes = 0L;
         await _windows.ReadAsync(
             ends.ToDictionary(end => end.Key, end => (Math.Max(_positions[end.Key], end.Value - share), end.Value)),
             async raw =>

@@ -99,7 +99,8 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     /// <returns>Null where something is wrong; the form's values say what.</returns>
     public static byte[]? Encode(FormValue form, RegisteredSchema schema)
     {
-        var (buffer, places) = (new ArrayBufferWriter<byte>(), new Dictionary<string, FormValue>());
+        var buffer = new ArrayBufferWriter<byte>();
+        var places = new Dictionary<string, FormValue>();
         using (var writer = new Utf8JsonWriter(buffer))
         {
             if (!form.TryWrite(writer, "", places))

@@ -140,9 +140,13 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
             RequestAsync(OffsetSpec.Latest),
             RequestAsync(since is { } first ? OffsetSpec.At(first) : null),
             RequestAsync(query.MayGuess && limits.Before is { } last ? OffsetSpec.At(last) : null)).ConfigureAwait(false);
-        var (starts, ends, firsts, lasts) = (responses[0]!, responses[1]!, responses[2], responses[3]);
+        var starts = responses[0]!;
+        var ends = responses[1]!;
+        var firsts = responses[2];
+        var lasts = responses[3];
         var responded = partitions.ToLookup(partition => responses.All(response => response?.ContainsKey(partition) ?? true));
-        var (ranges, guess) = (new Dictionary<int, (long From, long To)>(), SearchGuess.None);
+        var ranges = new Dictionary<int, (long From, long To)>();
+        var guess = SearchGuess.None;
         foreach (var partition in responded[true])
         {
             var to = ends[partition] ?? 0;

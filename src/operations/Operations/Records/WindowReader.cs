@@ -69,7 +69,8 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         {
             foreach (var record in await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent))
             {
-                var (partition, offset) = (record.Record.Partition, record.Record.Offset);
+                var partition = record.Record.Partition;
+                var offset = record.Record.Offset;
                 if (!_open.TryGetValue(partition, out var to))
                 {
                     continue;

@@ -38,7 +38,8 @@ public static class LineComparison
     private static void AddMiddle(
         List<ComparedLine> lines, IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
     {
-        var (height, width) = (left.To - left.From, right.To - right.From);
+        var height = left.To - left.From;
+        var width = right.To - right.From;
         // common[i, j] is the length of the longest common subsequence of the lines from i and from j.
         var common = (long)(height + 1) * (width + 1) <= MaxPairs ? new int[height + 1, width + 1] : null;
         for (var i = height - 1; common is not null && i >= 0; i--)
@@ -49,7 +50,8 @@ public static class LineComparison
             }
         }
 
-        var (removed, added) = (new Queue<int>(), new Queue<int>());
+        var removed = new Queue<int>();
+        var added = new Queue<int>();
         for (var (i, j) = (0, 0); i < height || j < width;)
         {
             if (common is not null && i < height && j < width && old[left.From + i] == now[right.From + j])

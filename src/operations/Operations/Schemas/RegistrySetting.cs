@@ -6,8 +6,13 @@ public sealed class RegistrySetting
     public const string ReadWrite = "READWRITE";
     public const string Import = "IMPORT";
 
-    private RegistrySetting(string path, string asked, string responded, IReadOnlyList<string> values) =>
-        (Path, Asked, Responded, Values) = (path, asked, responded, values);
+    private RegistrySetting(string path, string asked, string responded, IReadOnlyList<string> values)
+    {
+        Path = path;
+        Asked = asked;
+        Responded = responded;
+        Values = values;
+    }
 
     /// <summary>How new versions may differ from those before them.</summary>
     public static RegistrySetting Compatibility { get; } = new(

@@ -33,9 +33,12 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
                 ?? $"{name} responds with status {(int)response.StatusCode}.");
         }
 
-        return isJson
-            ? node
-            : throw new ServiceException((int)response.StatusCode, $"{name} responds with something else than JSON. Is {_address} its address?");
+        if (!isJson)
+        {
+            throw new ServiceException((int)response.StatusCode, $"{name} responds with something else than JSON. Is {_address} its address?");
+        }
+
+        return node;
     }
 
     public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(HttpMethod.Get, path, null, cancellation);

@@ -28,7 +28,9 @@ public sealed partial class ResultFile
 
     internal ResultFile(Stream output, ResultFormat format, IReadOnlyList<SqlColumn> columns)
     {
-        (_output, _format, _columns) = (output, format, columns);
+        _output = output;
+        _format = format;
+        _columns = columns;
         foreach (var column in columns)
         {
             // Readers of JSON keep only one of two members with the same name.

@@ -15,7 +15,9 @@ public static partial class SqlScript
     /// <summary>The statements, each without the blanks and comments before it.</summary>
     public static IReadOnlyList<ScriptStatement> Split(string text)
     {
-        var (statements, scanner, start) = (new List<ScriptStatement>(), new SqlScanner(), 0);
+        var statements = new List<ScriptStatement>();
+        var scanner = new SqlScanner();
+        var start = 0;
         for (var at = 0; at < text.Length; at++)
         {
             if (scanner.Read(text[at]))
@@ -43,7 +45,8 @@ public static partial class SqlScript
                 statements.Add(new ScriptStatement(statement, start + text[start..end].IndexOf(statement, StringComparison.Ordinal)));
             }
 
-            (scanner, start) = (new SqlScanner(), end);
+            scanner = new SqlScanner();
+            start = end;
         }
     }
 

@@ -21,7 +21,8 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
     /// <returns>Null unless the rows have a time, a number, and at least two different times.</returns>
     public static SqlSeries? Of(StatementOutput output, string? column, bool areChanges)
     {
-        var (columns, rows) = (output.Columns, output.Rows);
+        var columns = output.Columns;
+        var rows = output.Rows;
         var all = Enumerable.Range(0, columns.Count).ToList();
         var times = all.FindAll(index => ValuesOf(index).Any() && ValuesOf(index).All(value => TimeOf(columns[index], value) is not null));
         var numbers = all.Except(times).Where(index => IsNumber(columns[index])).ToList();

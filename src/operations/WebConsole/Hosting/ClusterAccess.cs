@@ -122,12 +122,16 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         ],
         "HTTP"));
 
-    private static Requester UserOf(AuthenticationStateProvider authentication) =>
-        authentication.GetAuthenticationStateAsync() is
-        {
+    private static Requester UserOf(AuthenticationStateProvider authentication)
+    {
+        if (authentication.GetAuthenticationStateAsync() is not {
             IsCompletedSuccessfully: true,
             Result.User: { Identity: { IsAuthenticated: true, Name: { } name } } user
+        })
+        {
+            throw new InvalidOperationException("The page was opened without a login.");
         }
-            ? new Requester(Principal.Parse(name).In(user.FindAll(GroupClaim).Select(claim => claim.Value)), user.FindFirst(HostClaim)!.Value)
-            : throw new InvalidOperationException("The page was opened without a login.");
+
+        return new Requester(Principal.Parse(name).In(user.FindAll(GroupClaim).Select(claim => claim.Value)), user.FindFirst(HostClaim)!.Value);
+    }
 }

@@ -14,7 +14,8 @@ internal sealed class ConsoleCluster : IAsyncDisposable
 
     public ConsoleCluster(IReadOnlyList<OtherCluster> others)
     {
-        (Closing, Others) = (_closing.Token, others);
+        Closing = _closing.Token;
+        Others = others;
         _withoutLogins = others.Where(other => !other.NeedsLogin)
             .ToDictionary(other => other, other => new Lazy<UserClusterSession>(() => new UserClusterSession(other.Connect(null), ownsClient: true)));
     }
@@ -30,7 +31,18 @@ internal sealed class ConsoleCluster : IAsyncDisposable
     public CancellationToken Closing { get; }
 
     /// <summary>The view that all users share; null if each user has their own.</summary>
-    public UserClusterSession? Common => IsOpen ? _common : throw new InvalidOperationException("The node is still starting.");
+    public UserClusterSession? Common
+    {
+        get
+        {
+            if (!IsOpen)
+            {
+                throw new InvalidOperationException("The node is still starting.");
+            }
+
+            return _common;
+        }
+    }
 
     public void Open(ClusterClients clients)
     {

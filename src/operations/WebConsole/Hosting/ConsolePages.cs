@@ -85,7 +85,8 @@ internal static class ConsolePages
         {
             if (context.Request.Path.StartsWithSegments(other.PathBase, out var rest))
             {
-                (context.Request.PathBase, context.Request.Path) = (other.PathBase, rest);
+                context.Request.PathBase = other.PathBase;
+                context.Request.Path = rest;
                 break;
             }
         }

@@ -15,7 +15,11 @@ internal sealed partial class MigrationProject
 
     private readonly Dictionary<string, string> _settings;
 
-    private MigrationProject(Dictionary<string, string> settings, string folder) => (_settings, Folder) = (settings, folder);
+    private MigrationProject(Dictionary<string, string> settings, string folder)
+    {
+        _settings = settings;
+        Folder = folder;
+    }
 
     /// <summary>Where the files of the versions are.</summary>
     public string Folder { get; }
@@ -43,10 +47,18 @@ internal sealed partial class MigrationProject
     /// <inheritdoc cref="StreamTopic"/>
     public string? TableTopic => Find("ksql.migrations.table.topic.name");
 
-    public int Replicas =>
-        int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) && replicas > 0
-            ? replicas
-            : throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
+    public int Replicas
+    {
+        get
+        {
+            if (!int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) || replicas <= 0)
+            {
+                throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
+            }
+
+            return replicas;
+        }
+    }
 
     /// <exception cref="CommandException">There is one already, or it cannot be written.</exception>
     public static void Create(string folder, string server) => Try(() =>

@@ -86,7 +86,8 @@ public sealed class SqlMigrationsCommand : ICommand
     /// <summary>Selects which of the pending versions to run.</summary>
     private static Func<IEnumerable<Migration>, IEnumerable<Migration>> ChoiceOf(Arguments read, string[] flags)
     {
-        var (until, only) = (VersionOf(read, "-u", "--until"), VersionOf(read, "-v", "--version"));
+        var until = VersionOf(read, "-u", "--until");
+        var only = VersionOf(read, "-v", "--version");
         var next = flags.Contains("--next") || flags.Contains("-n");
         return new[] { until is not null, only is not null, next, flags.Contains("--all") || flags.Contains("-a") }.Count(given => given) > 1
             ? throw new CommandException("Only one of --all, --next, --until and --version can be chosen")

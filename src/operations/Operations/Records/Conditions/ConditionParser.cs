@@ -93,9 +93,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         if (TryWord("between"))
         {
             var low = ReadSum(isRight: true);
-            var both = TryWord("and")
-                ? new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true)))
-                : throw Expected("'and'");
+            if (!TryWord("and"))
+            {
+                throw Expected("'and'");
+            }
+
+            var both = new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true)));
             return isWanted ? both : new And(new Not(new IsNull(left)), new Not(both));
         }
 
@@ -231,7 +234,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             At++;
         }
 
-        return At > start ? All[start..At] : throw Expected(what);
+        if (At <= start)
+        {
+            throw Expected(what);
+        }
+
+        return All[start..At];
     }
 
     /// <summary>Values with commas between them, up to the closing parenthesis.</summary>
@@ -243,7 +251,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             values.Add(ReadSum(isRight: true));
         }
         while (TrySign(","));
-        return TrySign(")") ? values : throw Expected("',' or ')'");
+        if (!TrySign(")"))
+        {
+            throw Expected("',' or ')'");
+        }
+
+        return values;
     }
 
     private Expression Deeper(Func<Expression> read)

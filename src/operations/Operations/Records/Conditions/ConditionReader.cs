@@ -12,7 +12,9 @@ internal abstract class ConditionReader(string text)
     /// <summary>Reads a quoted string. Inside it, a doubled quote stands for one.</summary>
     protected string ReadQuoted()
     {
-        var (start, quote, read) = (At, All[At++], new StringBuilder());
+        var start = At;
+        var quote = All[At++];
+        var read = new StringBuilder();
         while (At < All.Length)
         {
             var next = All[At++];

@@ -96,20 +96,26 @@ internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) 
     /// <summary>Backtracks only to the last <c>%</c>, so that the time never exceeds the product of both lengths.</summary>
     private static bool Matches(string text, string pattern)
     {
-        var (at, next, star, tried) = (0, 0, -1, 0);
+        var at = 0;
+        var next = 0;
+        var star = -1;
+        var tried = 0;
         while (at < text.Length)
         {
             if (next < pattern.Length && pattern[next] == '%')
             {
-                (star, tried) = (next++, at);
+                star = next++;
+                tried = at;
             }
             else if (next < pattern.Length && (pattern[next] == '_' || pattern[next] == text[at]))
             {
-                (at, next) = (at + 1, next + 1);
+                at = at + 1;
+                next = next + 1;
             }
             else if (star >= 0)
             {
-                (at, next) = (++tried, star + 1);
+                at = ++tried;
+                next = star + 1;
             }
             else
             {

@@ -22,7 +22,9 @@ public sealed class FormValue
 
     private FormValue(SchemaField field, Opened opened, int depth)
     {
-        (Field, _opened, _depth) = (field, opened, depth);
+        Field = field;
+        _opened = opened;
+        _depth = depth;
         opened.Count++;
         Text = field.Kind switch
         {
@@ -152,7 +154,9 @@ public sealed class FormValue
 
     private bool TryWriteItems(Utf8JsonWriter json, string place, Dictionary<string, FormValue> places)
     {
-        var (isMap, isRead, index) = (Field.Kind == FieldKind.Map, true, 0);
+        var isMap = Field.Kind == FieldKind.Map;
+        var isRead = true;
+        var index = 0;
         if (isMap)
         {
             json.WriteStartObject();

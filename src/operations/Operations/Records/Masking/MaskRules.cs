@@ -49,7 +49,8 @@ internal sealed class FieldRule
     public FieldRule(string path)
     {
         var names = Plain(path).Split('.');
-        (_ending, _lastName) = ($".{Plain(path)}", names[^1]);
+        _ending = $".{Plain(path)}";
+        _lastName = names[^1];
         Part = names[0] is "key" or "value" or "headers" ? names[0] : null;
         IsWhole = Part is not null && names.Length == 1;
     }

@@ -79,7 +79,8 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
             return false;
         }
 
-        var (path, text) = (PathOf(place), value.ValueKind == JsonValueKind.String ? value.GetString()! : "");
+        var path = PathOf(place);
+        var text = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
         return fields.Exists(rule => rule.Names(path) || rule.MayBeIn(text));
     }
 

@@ -18,7 +18,8 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
     /// <returns>Empty if nothing was replaced.</returns>
     public static ReadOnlyMemory<byte> Rewrite(JsonElement json, IEnumerable<SchemaShape> schemas, Func<JsonLocation, JsonElement, string?> replace)
     {
-        var (buffer, isChanged) = (new ArrayBufferWriter<byte>(), false);
+        var buffer = new ArrayBufferWriter<byte>();
+        var isChanged = false;
         using (var to = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
             Copy(new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, to);

@@ -38,10 +38,13 @@ internal static class Amounts
     };
 
     /// <summary>A moment in the reader's zone, to the millisecond and with its offset: 2025-07-01 14:00:00.000+02:00.</summary>
-    public static string Moment(DateTimeOffset time) =>
-        TimeZoneInfo.ConvertTime(time, ReaderZone.Current) is var own && own.Offset == TimeSpan.Zero
+    public static string Moment(DateTimeOffset time)
+    {
+        var own = TimeZoneInfo.ConvertTime(time, ReaderZone.Current);
+        return own.Offset == TimeSpan.Zero
             ? Utc(time)
             : own.ToString("yyyy-MM-dd HH:mm:ss.fffzzz", CultureInfo.InvariantCulture);
+    }
 
     public static string Utc(DateTimeOffset time) => time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

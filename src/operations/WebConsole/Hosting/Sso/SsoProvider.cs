@@ -38,9 +38,14 @@ internal sealed partial class SsoProvider
     public async Task<IdToken> ValidateAsync(string token)
     {
         var result = await _tokens.ValidateAsync(token, CancellationToken.None);
-        return result.Principal is { } user ? new IdToken(token, user, result.ValidUntil) : throw new OidcException(
-            $"The ID token is not accepted: {result.Wrong}. Check the claims that the provider gives the client '{Options.Settings.ClientId}'.",
-            "invalid_token");
+        if (result.Principal is not { } user)
+        {
+            throw new OidcException(
+                $"The ID token is not accepted: {result.Wrong}. Check the claims that the provider gives the client '{Options.Settings.ClientId}'.",
+                "invalid_token");
+        }
+
+        return new IdToken(token, user, result.ValidUntil);
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "The console logs in at {Issuer}, which must allow the redirect URI {RedirectUri}")]

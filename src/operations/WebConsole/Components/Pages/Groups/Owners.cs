@@ -26,7 +26,8 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
         using var sql = cluster.OpenSql();
         var asked = (Connectors: RequestAsync(Workers.ConnectorsOf(cluster)?.ListAsync(within.Token)),
             Queries: RequestAsync(sql is null ? null : SqlCatalog.LoadQueriesAsync(sql, within.Token)));
-        var (connectors, queries) = (await asked.Connectors, await asked.Queries);
+        var connectors = await asked.Connectors;
+        var queries = await asked.Queries;
         return new(
             GroupOwner.Of(connectors.Items.Select(ConnectorFacts.Of), queries.Items.Select(QueryFacts.Of)), connectors.Problem ?? queries.Problem);
     }

@@ -76,8 +76,15 @@ public sealed record MessageChoice
     public static string LookupOf(byte[] key) => $"0x{Convert.ToHexStringLower(key)}";
 
     /// <exception cref="FormatException"><see cref="Lookup"/> is not what <see cref="LookupOf"/> writes.</exception>
-    public byte[] ReadLookup() =>
-        Lookup is ['0', 'x', .. var hex] ? Convert.FromHexString(hex) : throw new FormatException(string.Format(null, MessageTexts.NoLookup, Lookup));
+    public byte[] ReadLookup()
+    {
+        if (Lookup is not ['0', 'x', .. var hex])
+        {
+            throw new FormatException(string.Format(null, MessageTexts.NoLookup, Lookup));
+        }
+
+        return Convert.FromHexString(hex);
+    }
 
     /// <returns>Null for only the latest record.</returns>
     /// <exception cref="FormatException"><see cref="Version"/> is no offset.</exception>
@@ -104,18 +111,33 @@ public sealed record MessageChoice
     public static T Read<T>(string? name)
         where T : struct, Enum => Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value) ? value : default;
 
-    private static long ReadOffset(string? text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
-            ? offset
-            : throw new FormatException(string.Format(null, MessageTexts.NoOffset, text));
+    private static long ReadOffset(string? text)
+    {
+        if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
+        {
+            throw new FormatException(string.Format(null, MessageTexts.NoOffset, text));
+        }
 
-    private static DateTimeOffset ReadTime(string? text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-        ? time
-        : throw new FormatException(string.Format(null, MessageTexts.NoTime, text));
+        return offset;
+    }
 
-    private static int ReadPartition(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-            ? partition
-            : throw new FormatException(string.Format(null, MessageTexts.NoPartition, text));
+    private static DateTimeOffset ReadTime(string? text)
+    {
+        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+        {
+            throw new FormatException(string.Format(null, MessageTexts.NoTime, text));
+        }
+
+        return time;
+    }
+
+    private static int ReadPartition(string text)
+    {
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+        {
+            throw new FormatException(string.Format(null, MessageTexts.NoPartition, text));
+        }
+
+        return partition;
+    }
 }

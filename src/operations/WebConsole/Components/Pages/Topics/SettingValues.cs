@@ -19,7 +19,8 @@ internal static class SettingValues
             return null;
         }
 
-        var (isTime, isSize) = (name.EndsWith(".ms", StringComparison.Ordinal), name.EndsWith(".bytes", StringComparison.Ordinal));
+        var isTime = name.EndsWith(".ms", StringComparison.Ordinal);
+        var isSize = name.EndsWith(".bytes", StringComparison.Ordinal);
         return (isTime || isSize, number) switch
         {
             (false, _) => null,
