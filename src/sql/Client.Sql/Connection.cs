@@ -115,7 +115,12 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     public async Task<JsonElement> GetAsync(string path, CancellationToken cancellation)
     {
         using var response = await http.GetAsync(path, cancellation);
-        return response.IsSuccessStatusCode ? await JsonOfAsync(response, cancellation) : throw await ErrorOfAsync(response, cancellation);
+        if (!response.IsSuccessStatusCode)
+        {
+            throw await ErrorOfAsync(response, cancellation);
+        }
+
+        return await JsonOfAsync(response, cancellation);
     }
 
     /// <exception cref="SqlClientException">The response is not JSON.</exception>

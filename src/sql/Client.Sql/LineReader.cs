@@ -24,7 +24,8 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
             if (_next is { } next)
             {
                 _reader.AdvanceTo(next);
-                (_next, searched) = (null, 0);
+                _next = null;
+                searched = 0;
             }
 
             var result = await _reader.ReadAsync(cancellation);
@@ -32,7 +33,8 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
             if (buffer.Slice(searched).PositionOf((byte)'\n') is { } end)
             {
                 _next = buffer.GetPosition(1, end);
-                if (buffer.Slice(0, end) is var line && !IsBlank(line))
+                var line = buffer.Slice(0, end);
+                if (!IsBlank(line))
                 {
                     return line;
                 }
@@ -45,9 +47,12 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
             }
             else
             {
-                searched = buffer.Length <= MaxBytes
-                    ? buffer.Length
-                    : throw new InvalidDataException($"The server sends a line of more than {MaxBytes >> 20} MiB.");
+                if (buffer.Length > MaxBytes)
+                {
+                    throw new InvalidDataException($"The server sends a line of more than {MaxBytes >> 20} MiB.");
+                }
+
+                searched = buffer.Length;
                 _reader.AdvanceTo(buffer.Start, buffer.End);
             }
         }

@@ -64,9 +64,12 @@ internal static class ResponseParser
 
     public static SqlServerInfo InfoOf(JsonElement response)
     {
-        var info = response.ValueKind == JsonValueKind.Object && response.TryGetProperty("KsqlServerInfo", out var inner)
-            ? inner
-            : throw new SqlClientException(0, "The server does not say what it is. Is it one for SQL?");
+        if (response.ValueKind != JsonValueKind.Object || !response.TryGetProperty("KsqlServerInfo", out var inner))
+        {
+            throw new SqlClientException(0, "The server does not say what it is. Is it one for SQL?");
+        }
+
+        var info = inner;
         return new SqlServerInfo(
             TextOf(info, "version"), TextOf(info, "kafkaClusterId"), TextOf(info, "ksqlServiceId"), TextOf(info, "serverStatus"));
     }

@@ -34,7 +34,11 @@ public sealed class SqlClient : IDisposable
     {
     }
 
-    private SqlClient(Connection connection, ImmutableDictionary<string, string> properties) => (_connection, _properties) = (connection, properties);
+    private SqlClient(Connection connection, ImmutableDictionary<string, string> properties)
+    {
+        _connection = connection;
+        _properties = properties;
+    }
 
     /// <inheritdoc cref="Connection.CloseTimeout"/>
     internal TimeSpan CloseTimeout
@@ -170,10 +174,15 @@ public sealed class SqlClient : IDisposable
     internal Task<JsonElement> DescribeAsJsonAsync(string source, CancellationToken cancellation) =>
         RequestAsync($"DESCRIBE {SqlNames.InStatement(source)};", "sourceDescription", cancellation);
 
-    private async Task<JsonElement> RequestAsync(string sql, string property, CancellationToken cancellation) =>
-        await ExecuteAsync(sql, cancellation) is [var only] && only.Json.TryGetProperty(property, out var response)
-            ? response
-            : throw new SqlClientException(0, $"The server responds to {sql} without {property}.");
+    private async Task<JsonElement> RequestAsync(string sql, string property, CancellationToken cancellation)
+    {
+        if (await ExecuteAsync(sql, cancellation) is not [var only] || !only.Json.TryGetProperty(property, out var response))
+        {
+            throw new SqlClientException(0, $"The server responds to {sql} without {property}.");
+        }
+
+        return response;
+    }
 
     private ReadOnlyMemory<byte> QueryOf(SqlStatement sql) => Json.Write(writer =>
     {

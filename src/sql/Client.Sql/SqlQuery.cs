@@ -12,7 +12,9 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
 
     private SqlQuery(Connection connection, HttpResponseMessage response, LineReader lines, JsonElement header)
     {
-        (_connection, _response, _lines) = (connection, response, lines);
+        _connection = connection;
+        _response = response;
+        _lines = lines;
         Id = header.TryGetProperty("queryId", out var id) ? id.GetString() : null;
         Columns = [.. header.GetProperty("columnNames")
             .EnumerateArray()
@@ -89,10 +91,18 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         var lines = new LineReader(await response.Content.ReadAsStreamAsync(cancellation));
         try
         {
-            var header = await lines.ReadAsync(cancellation) is { } line
-                ? Connection.Parse(line)
-                : throw new SqlClientException(0, "The server has ended the query without a response.");
-            return header.TryGetProperty("columnNames", out _) ? new SqlQuery(connection, response, lines, header) : throw Connection.ErrorOf(header);
+            if (await lines.ReadAsync(cancellation) is not { } line)
+            {
+                throw new SqlClientException(0, "The server has ended the query without a response.");
+            }
+
+            var header = Connection.Parse(line);
+            if (!header.TryGetProperty("columnNames", out _))
+            {
+                throw Connection.ErrorOf(header);
+            }
+
+            return new SqlQuery(connection, response, lines, header);
         }
         catch
         {

@@ -7,7 +7,11 @@ public sealed class SqlRow
 {
     private readonly JsonElement[] _values;
 
-    internal SqlRow(IReadOnlyList<SqlColumn> columns, JsonElement[] values) => (Columns, _values) = (columns, values);
+    internal SqlRow(IReadOnlyList<SqlColumn> columns, JsonElement[] values)
+    {
+        Columns = columns;
+        _values = values;
+    }
 
     /// <summary>The columns, in the order of the values.</summary>
     public IReadOnlyList<SqlColumn> Columns { get; }

@@ -38,13 +38,15 @@ internal sealed class SqlScanner
         if (IsComment(Place))
         {
             // The comment's first character was counted as code, so restore Last. Its second character must not count as the start of "*/".
-            (_previous, Last) = ('\0', _beforeLast);
+            _previous = '\0';
+            Last = _beforeLast;
             return false;
         }
 
         if (!char.IsWhiteSpace(next))
         {
-            (_beforeLast, Last) = (Last, next);
+            _beforeLast = Last;
+            Last = next;
         }
 
         return before == SqlRegion.Code && next == ';';

@@ -47,9 +47,12 @@ internal static class SqlValues
         var type = Options.GetTypeInfo(typeof(T));
         if (type.Kind != JsonTypeInfoKind.Object)
         {
-            return columns.Count == 1
-                ? Read<T>(values[0], columns[0])
-                : throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
+            if (columns.Count != 1)
+            {
+                throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
+            }
+
+            return Read<T>(values[0], columns[0]);
         }
 
         using var json = new MemoryStream();

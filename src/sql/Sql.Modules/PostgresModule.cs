@@ -40,9 +40,12 @@ public sealed class PostgresModule : NodeModule
             return null;
         }
 
-        return sql is null
-            ? throw new StartupException($"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.")
-            : new ServiceAddress(address, IsDefault: false);
+        if (sql is null)
+        {
+            throw new StartupException($"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.");
+        }
+
+        return new ServiceAddress(address, IsDefault: false);
     }
 
     /// <summary>The default is on the host of SQL's own address, so that it reaches no further.</summary>

@@ -90,7 +90,8 @@ internal static class BinaryValues
     /// <remarks>Dimensions, whether it has nulls, the items' type, length and first index of each dimension, and the items.</remarks>
     private static Action<object> ArrayWriterOf(Output output, SqlType item, int firstIndex, PgContext context)
     {
-        var (oid, write) = (PgOids.Of(item).Oid, WriterOf(output, item, context));
+        var oid = PgOids.Of(item).Oid;
+        var write = WriterOf(output, item, context);
         return value =>
         {
             var items = (IList)value;
@@ -122,7 +123,12 @@ internal static class BinaryValues
             items.Add(bytes.Value() is { } item ? Read(item, type.Item, context) : null);
         }
 
-        return count >= 0 && oid == PgOids.Of(type.Item).Oid && bytes.Rest().IsEmpty ? items : throw Invalid(type);
+        if (count < 0 || oid != PgOids.Of(type.Item).Oid || !bytes.Rest().IsEmpty)
+        {
+            throw Invalid(type);
+        }
+
+        return items;
     }
 
     /// <remarks>The family (2 for IPv4, 3 for IPv6), the bits of the mask, whether it is a <c>cidr</c>, the length, and the address.</remarks>
@@ -149,14 +155,18 @@ internal static class BinaryValues
     /// <returns>Null for NaN, infinity and wrong bytes.</returns>
     private static string? NumericText(Message bytes)
     {
-        var (count, weight, sign, scale) = (bytes.Count(), unchecked((short)bytes.Count()), bytes.Count(), bytes.Count());
+        var count = bytes.Count();
+        var weight = unchecked((short)bytes.Count());
+        var sign = bytes.Count();
+        var scale = bytes.Count();
         var digits = Enumerable.Range(0, count).Select(_ => bytes.Count()).ToList();
         if (sign is not (0 or Negative) || digits.Exists(digit => digit > 9999) || !bytes.Rest().IsEmpty)
         {
             return null;
         }
 
-        var (whole, fraction) = (new StringBuilder("0"), new StringBuilder());
+        var whole = new StringBuilder("0");
+        var fraction = new StringBuilder();
         for (var power = Math.Max((int)weight, 0); power >= 0 || fraction.Length < scale; power--)
         {
             (power >= 0 ? whole : fraction).Append(Plain, $"{digits.ElementAtOrDefault(weight - power):0000}");

@@ -35,7 +35,10 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     /// <param name="startup">The parameters of the startup message.</param>
     public ClientSession(SqlNode node, UserPermissions rights, int id, string user, IReadOnlyDictionary<string, string> startup, ServiceMemory memory)
     {
-        (Node, Rights, ProcessId, User) = (node, rights, id, user);
+        Node = node;
+        Rights = rights;
+        ProcessId = id;
+        User = user;
         Memory = new MemoryAccount(memory, "The transaction");
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
         _settings = _committed = SessionSettings.Of(user, startup);
@@ -250,7 +253,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         {
             Forget(kept: 0);
             _savepoints.Clear();
-            (IsInBlock, HasFailed, TransactionStart) = (false, false, DateTimeOffset.UtcNow);
+            IsInBlock = false;
+            HasFailed = false;
+            TransactionStart = DateTimeOffset.UtcNow;
             Settings = _committed = (isKept ? _settings : _committed).AfterTransaction();
             foreach (var (name, portal) in _portals.ToList())
             {

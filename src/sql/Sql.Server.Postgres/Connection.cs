@@ -82,16 +82,20 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
     private async Task ServeAsync(CancellationTokenSource closing)
     {
-        var (host, token) = (HttpAccess.HostOf((socket.RemoteEndPoint as IPEndPoint)?.Address), closing.Token);
+        var host = HttpAccess.HostOf((socket.RemoteEndPoint as IPEndPoint)?.Address);
+        var token = closing.Token;
         closing.CancelAfter(LoginTimeout);
         if (await StartAsync(host, token) is not { } startup)
         {
             return;
         }
 
-        var user = startup.GetValueOrDefault("user") is { Length: > 0 } name
-            ? name
-            : throw new FatalException(States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
+        if (startup.GetValueOrDefault("user") is not { Length: > 0 } name)
+        {
+            throw new FatalException(States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
+        }
+
+        var user = name;
         var certificate = (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
         var login = listener.Logins is { } logins ? await Login.QueryAsync(logins, user, certificate, host, _stream, _output!, token) : null;
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -157,7 +161,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             if (tls is not null)
             {
                 var secured = new SslStream(_stream);
-                (_stream, _output) = (secured, null);
+                _stream = secured;
+                _output = null;
                 await secured.AuthenticateAsServerAsync(tls(host), cancellation);
             }
         }
@@ -165,7 +170,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
     private Dictionary<string, string> ParametersOf(Message startup, int version)
     {
-        var (major, minor) = (version >>> 16, version & 0xFFFF);
+        var major = version >>> 16;
+        var minor = version & 0xFFFF;
         if (major != MajorVersion)
         {
             throw new FatalException(SqlError.FeatureNotSupported, $"unsupported frontend protocol {major}.{minor}: server supports 3.0");

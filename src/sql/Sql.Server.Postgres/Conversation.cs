@@ -56,7 +56,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
                 // A request to cancel that came while nothing ran has no effect.
                 lock (_gate)
                 {
-                    (_isIdle, _isCanceled) = (false, false);
+                    _isIdle = false;
+                    _isCanceled = false;
                 }
 
                 await checkLogin();
@@ -149,12 +150,14 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     /// <returns>At least one statement, each with its place in the text.</returns>
     private List<(PgStatement Statement, int Offset)> Read(string text)
     {
-        var (statements, end) = (new List<(PgStatement, int)>(), 0);
+        var statements = new List<(PgStatement, int)>();
+        var end = 0;
         _offset = 0;
         foreach (var item in PgParser.Split(text))
         {
             var start = Math.Max(end, text.IndexOf(item, end, StringComparison.Ordinal));
-            (_offset, end) = (start, start + item.Length);
+            _offset = start;
+            end = start + item.Length;
             // Other statements may hold records or passwords.
             if (item.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase) || item.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
             {
@@ -169,7 +172,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
 
     private async Task ParseAsync(Message message, CancellationToken cancellation)
     {
-        var (name, text) = (message.Text(), message.Text());
+        var name = message.Text();
+        var text = message.Text();
         var types = message.List(message.Int32).Select(oid => oid is 0 or UnknownOid
             ? null
             : PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported")).ToList();
@@ -178,17 +182,23 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             session.Deallocate(name);
         }
 
-        var statement = Read(text) is [var (only, _)]
-            ? only
-            : throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
+        if (Read(text) is not [var (only, _)])
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
+        }
+
+        var statement = only;
         session.Add(name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
         output.Send('1');
     }
 
     private async Task BindAsync(Message message, CancellationToken cancellation)
     {
-        var (name, prepared) = (message.Text(), session.StatementOf(message.Text()));
-        var (given, bytes, formats) = (message.List(message.Count), message.List(message.Value), message.List(message.Count));
+        var name = message.Text();
+        var prepared = session.StatementOf(message.Text());
+        var given = message.List(message.Count);
+        var bytes = message.List(message.Value);
+        var formats = message.List(message.Count);
         if (bytes.Length != prepared.Types.Count)
         {
             throw SqlError.Of(
@@ -300,7 +310,12 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         {
             lock (_gate)
             {
-                _running = _isCanceled ? throw new OperationCanceledException() : running;
+                if (_isCanceled)
+                {
+                    throw new OperationCanceledException();
+                }
+
+                _running = running;
             }
 
             StatementBudget.Current?.Cancellation = running.Token;

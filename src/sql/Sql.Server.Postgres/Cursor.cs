@@ -52,9 +52,15 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
 
     /// <summary>Begins to compute the next row, unless that has begun.</summary>
     /// <returns>False at the end.</returns>
-    public Task<bool> HasNextAsync() => _isClosed
-        ? throw SqlError.Of(States.UnknownCursor, "the cursor is closed")
-        : _next ??= _rows.MoveNextAsync().AsTask();
+    public Task<bool> HasNextAsync()
+    {
+        if (_isClosed)
+        {
+            throw SqlError.Of(States.UnknownCursor, "the cursor is closed");
+        }
+
+        return _next ??= _rows.MoveNextAsync().AsTask();
+    }
 
     /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>
     /// <param name="encoding">Reserves the memory for sending the row; null if it is not sent.</param>

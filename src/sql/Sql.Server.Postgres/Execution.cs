@@ -144,9 +144,12 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         // It takes effect at once, and no rollback could undo it.
         RejectBlock(define.Tag);
         session.CheckWritable(define.Tag);
-        var statement = session.Node.Engine.Parse(define.Text) is [var only] && CommandId.Of(only) is not null
-            ? only
-            : throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
+        if (session.Node.Engine.Parse(define.Text) is not [var only] || CommandId.Of(only) is null)
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
+        }
+
+        var statement = only;
         await session.WriteRowsAsync(closing);
         await new ViewCommands(session).SubmitAsync(statement, output, cancellation);
         return define.Tag;

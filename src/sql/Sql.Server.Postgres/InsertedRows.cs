@@ -43,7 +43,8 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         // The place of each value in a row of the result; -1 for rowtime.
         var places = _insert.Rows[0].Select((_, at) => _insert.Columns.Count == 0 ? at : all.FindIndex(column => column.Name == _insert.Columns[at]))
             .ToList();
-        var (compiler, rows) = (new PgCompiler(new Scope([]), context), new List<object?[]>());
+        var compiler = new PgCompiler(new Scope([]), context);
+        var rows = new List<object?[]>();
         foreach (var values in _insert.Rows)
         {
             var row = new object?[all.Count];

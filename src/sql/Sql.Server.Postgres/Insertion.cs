@@ -38,7 +38,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     {
         session.CheckWritable("INSERT");
         var context = planner.ContextOf(arguments.Create(), cancellation);
-        var (sink, count) = (SinkOf(context), 0L);
+        var sink = SinkOf(context);
+        var count = 0L;
         if (insert.Query is not { } query)
         {
             var columns = ColumnsOf(sink, insert.Rows[0].Count);
@@ -54,7 +55,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
 
         await using var rows = await planner.OpenAsync(new PgStatement.Pull(query), arguments, cancellation);
         using var ending = rows.EndWith(cancellation);
-        var (targets, compiler) = (ColumnsOf(sink, rows.Columns.Count), new PgCompiler(new Scope([]), context));
+        var targets = ColumnsOf(sink, rows.Columns.Count);
+        var compiler = new PgCompiler(new Scope([]), context);
         var casts = targets.Select((target, index) => compiler.Assign(new Compiled(rows.Columns[index].Type, row => row[index]), target.Type))
             .ToList();
         while (await rows.HasNextAsync())
@@ -115,9 +117,12 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
                 values > columns.Count ? "the INSERT gives more values than it has columns" : "the INSERT gives fewer values than it has columns");
         }
 
-        return insert.Columns.CountBy(name => name).FirstOrDefault(same => same.Value > 1).Key is { } twice
-            ? throw SqlError.Of(States.DuplicateColumn, $"column \"{twice}\" specified more than once")
-            : columns;
+        if (insert.Columns.CountBy(name => name).FirstOrDefault(same => same.Value > 1).Key is { } twice)
+        {
+            throw SqlError.Of(States.DuplicateColumn, $"column \"{twice}\" specified more than once");
+        }
+
+        return columns;
 
         Column Find(string name) => all.Append(new Column("ROWTIME", PgTypes.TimestampTz))
                 .FirstOrDefault(column => PgNames.Shown(column.Name) == name)
@@ -127,8 +132,11 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     private static Compiled[] Compile(IReadOnlyList<Parsing.Expression> row, List<Column> columns, PgContext context)
     {
         var compiler = new PgCompiler(new Scope([]), context);
-        return row.Count == columns.Count
-            ? [.. row.Zip(columns, (value, column) => compiler.Assign(compiler.Compile(value), column.Type))]
-            : throw SqlError.Of(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+        if (row.Count != columns.Count)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+        }
+
+        return [.. row.Zip(columns, (value, column) => compiler.Assign(compiler.Compile(value), column.Type))];
     }
 }

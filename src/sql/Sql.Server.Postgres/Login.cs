@@ -87,7 +87,12 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
         {
             await output.FlushAsync();
             var response = await Message.ReadAsync(input, LoginLimits.MessageBytes, cancellation);
-            return response.Type == 'p' ? response : throw new FatalException(States.ProtocolViolation, "expected a password message");
+            if (response.Type != 'p')
+            {
+                throw new FatalException(States.ProtocolViolation, "expected a password message");
+            }
+
+            return response;
         }
 
         FatalException Rejection(string? hint) => new(States.InvalidPassword, $"password authentication failed for user \"{user}\"", hint);

@@ -85,7 +85,11 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     }
 
     /// <summary>Bytes with their length in front; null for the length -1.</summary>
-    public ReadOnlyMemory<byte>? Value() => Int32() is var length && length == -1 ? default(ReadOnlyMemory<byte>?) : Bytes(length);
+    public ReadOnlyMemory<byte>? Value()
+    {
+        var length = Int32();
+        return length == -1 ? default(ReadOnlyMemory<byte>?) : Bytes(length);
+    }
 
     /// <summary>Items with their count in front.</summary>
     public T[] List<T>(Func<T> read) => [.. Enumerable.Range(0, Count()).Select(_ => read())];

@@ -107,7 +107,9 @@ internal sealed class Output(Stream stream, CancellationToken closing)
 
         IsIntact = false;
         await stream.WriteAsync(_buffer.AsMemory(0, _whole), closing);
-        (_length, _whole, IsIntact) = (0, 0, true);
+        _length = 0;
+        _whole = 0;
+        IsIntact = true;
         _buffer = _buffer.Length > 4 * FlushBytes ? new byte[2 * FlushBytes] : _buffer;
     }
 

@@ -25,7 +25,10 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     public PostgresListener(
         IPEndPoint listen, Func<CancellationToken, Task<SqlNode>> node, HttpSecurity security, PostgresLogins? logins, ILogger log)
     {
-        (NodeAsync, Security, Logins, Log) = (node, security, logins, log);
+        NodeAsync = node;
+        Security = security;
+        Logins = logins;
+        Log = log;
         _sockets = Bind(listen);
         Address = _sockets.EndPoint;
         _accepting = SupervisedLoop.Restarts((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptAsync, _stopping.Token);

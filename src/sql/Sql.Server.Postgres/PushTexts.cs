@@ -31,9 +31,15 @@ internal static class PushTexts
         query = ViewRouter.Convert(select with { View = null, Text = bound }).View! with { IsPostgres = true };
         return select with { View = ViewCommands.InSession(query, session), HasExactTypes = true, Text = bound };
 
-        Select Parse(string push) => engine.Parse(push) is [Select { Expression: null } one]
-            ? one
-            : throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
+        Select Parse(string push)
+        {
+            if (engine.Parse(push) is not [Select { Expression: null } one])
+            {
+                throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
+            }
+
+            return one;
+        }
     }
 
     /// <exception cref="SqlException">A parameter has no value, or stands where ksqlDB's dialect takes no literal.</exception>
@@ -83,17 +89,24 @@ internal static class PushTexts
 
     private static string Substitute(string text, Func<int, string> literalOf)
     {
-        var (bound, end) = (new StringBuilder(), 0);
+        var bound = new StringBuilder();
+        var end = 0;
         foreach (var place in PgLexer.Scan(text).Where(token => token.Kind == TokenKind.Parameter))
         {
-            var number = ushort.TryParse(place.Text, CultureInfo.InvariantCulture, out var read) && read > 0
-                ? read
-                : throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${place.Text}");
+            if (!ushort.TryParse(place.Text, CultureInfo.InvariantCulture, out var read) || read <= 0)
+            {
+                throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${place.Text}");
+            }
+
+            var number = read;
             bound.Append(text, end, place.Start - end).Append(' ').Append(literalOf(number)).Append(' ');
-            end = bound.Length <= PostgresListener.Limits.MaxBodyBytes
-                ? place.End
-                : throw SqlError.Of(
+            if (bound.Length > PostgresListener.Limits.MaxBodyBytes)
+            {
+                throw SqlError.Of(
                     SqlError.ProgramLimitExceeded, $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
+            }
+
+            end = place.End;
         }
 
         return bound.Append(text, end, text.Length - end).ToString();

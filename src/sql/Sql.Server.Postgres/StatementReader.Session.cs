@@ -37,9 +37,15 @@ internal sealed partial class StatementReader
         return new LockTables(tables);
     }
 
-    private Finish ReadFinish(bool commits) => Current.Is("PREPARED")
-        ? throw Missing("a two-phase commit")
-        : new Finish(commits) { Chains = !TryTake("AND", "NO", "CHAIN") && TryTake("AND", "CHAIN") };
+    private Finish ReadFinish(bool commits)
+    {
+        if (Current.Is("PREPARED"))
+        {
+            throw Missing("a two-phase commit");
+        }
+
+        return new Finish(commits) { Chains = !TryTake("AND", "NO", "CHAIN") && TryTake("AND", "CHAIN") };
+    }
 
     /// <summary>The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.</summary>
     private Nothing ReadSetConstraints()
@@ -50,5 +56,13 @@ internal sealed partial class StatementReader
     }
 
     /// <summary>Reads <c>INTERVAL '+02:00' HOUR TO MINUTE</c> as the text that the setting takes for it.</summary>
-    private string ReadZoneOffset() => Expression() is Cast { Value: Literal { Value: string offset } } ? $"interval '{offset}'" : throw Wrong();
+    private string ReadZoneOffset()
+    {
+        if (Expression() is not Cast { Value: Literal { Value: string offset } })
+        {
+            throw Wrong();
+        }
+
+        return $"interval '{offset}'";
+    }
 }

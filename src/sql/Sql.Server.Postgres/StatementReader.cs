@@ -102,7 +102,8 @@ internal sealed partial class StatementReader : PgParser
             case "PREPARE" when Current.Is("TRANSACTION") && Peek().Kind == TokenKind.Text:
                 throw Missing("a two-phase commit");
             case "PREPARE":
-                var (name, types) = (Name(), ListInParentheses(Type));
+                var name = Name();
+                var types = ListInParentheses(Type);
                 Expect("AS");
                 return new Prepare(name, types, TryTake("INSERT") ? ReadInsert() : ReadQuery(Tokens.Count - 1), Text.Length);
             case "EXECUTE":
@@ -153,7 +154,8 @@ internal sealed partial class StatementReader : PgParser
         PgStatement query;
         if (TryTake("("))
         {
-            var (end, depth) = (At, 1);
+            var end = At;
+            var depth = 1;
             while (Tokens[end].Kind != TokenKind.End && (depth += Tokens[end].Is("(") ? 1 : Tokens[end].Is(")") ? -1 : 0) > 0)
             {
                 end++;
@@ -164,7 +166,8 @@ internal sealed partial class StatementReader : PgParser
         }
         else
         {
-            var (source, columns) = (RelationName(), ListInParentheses(Name));
+            var source = RelationName();
+            var columns = ListInParentheses(Name);
             var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.Quoted));
             var schema = source.Schema is null ? "" : PgNames.Quoted(source.Schema) + ".";
             query = new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.Quoted(source.Name)}"));
@@ -187,9 +190,12 @@ internal sealed partial class StatementReader : PgParser
                 : (Label(), [ValueAfter("AS")]));
         }
 
-        return options.CountBy(option => option.Name).Any(same => same.Value > 1)
-            ? throw Rejected(SqlError.SyntaxError, "conflicting or redundant options")
-            : new Copy(query, new CopyFormat(options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values)));
+        if (options.CountBy(option => option.Name).Any(same => same.Value > 1))
+        {
+            throw Rejected(SqlError.SyntaxError, "conflicting or redundant options");
+        }
+
+        return new Copy(query, new CopyFormat(options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values)));
 
         List<string> CopyValues() => TryTake("*") ? ["*"] : Current.Is("(") ? ListInParentheses(Name) : [PlainValue()];
     }
@@ -205,7 +211,12 @@ internal sealed partial class StatementReader : PgParser
         _ = !Peek().Is("AUTHORIZATION") && TryTake("SESSION");
         if (TryTake("TRANSACTION"))
         {
-            return Current.Is("SNAPSHOT") ? throw Missing("a snapshot") : new SetValues(Modes(""), IsLocal: true);
+            if (Current.Is("SNAPSHOT"))
+            {
+                throw Missing("a snapshot");
+            }
+
+            return new SetValues(Modes(""), IsLocal: true);
         }
 
         var isPhrase = Array.Exists(["TIME", "NAMES", "SCHEMA", "SESSION", "ROLE", "XML"], Current.Is);
@@ -256,7 +267,8 @@ internal sealed partial class StatementReader : PgParser
 
     private Declare ReadDeclare()
     {
-        var (name, isBinary) = (Name(), false);
+        var name = Name();
+        var isBinary = false;
         while (!TryTake("CURSOR"))
         {
             isBinary |= Current.Is("SCROLL") ? throw Missing("SCROLL")
@@ -281,7 +293,8 @@ internal sealed partial class StatementReader : PgParser
             : long.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) && (number > 0 || skips) ? number
             : throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         Skip("FROM", "IN");
-        var (name, timeout) = (Name(), default(TimeSpan?));
+        var name = Name();
+        var timeout = default(TimeSpan?);
         if (TryTake("WITH", "(", "TIMEOUT"))
         {
             timeout = SessionSettings.DurationOf("timeout", ValueAfter("="));
@@ -330,7 +343,15 @@ internal sealed partial class StatementReader : PgParser
         return items;
     }
 
-    private string OneOf(params string[] words) => Array.Exists(words, Current.Is) ? Take().Text : throw Wrong();
+    private string OneOf(params string[] words)
+    {
+        if (!Array.Exists(words, Current.Is))
+        {
+            throw Wrong();
+        }
+
+        return Take().Text;
+    }
 
     /// <summary>Takes one of these words, if it comes next.</summary>
     private void Skip(params string[] words) => At += Array.Exists(words, Current.Is) ? 1 : 0;

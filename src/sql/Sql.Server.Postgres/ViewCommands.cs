@@ -36,9 +36,12 @@ internal sealed class ViewCommands(ClientSession session)
         {
             var hasOptions = second.Is("ANALYZE") || second.Is("VERBOSE")
                 || (second.Is("(") && !tokens[2].Is("SELECT") && !tokens[2].Is("WITH") && !tokens[2].Is("("));
-            return hasOptions
-                ? throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes no options")
-                : new ExplainPlan(text[second.Start..]);
+            if (hasOptions)
+            {
+                throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes no options");
+            }
+
+            return new ExplainPlan(text[second.Start..]);
         }
 
         return IsOfView(tokens) ? new ViewCommand(ViewStatementParser.Read(text), $"{first.Text} MATERIALIZED VIEW") : null;

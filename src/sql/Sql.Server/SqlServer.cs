@@ -18,7 +18,12 @@ public sealed class SqlServer : IAsyncDisposable
     private readonly List<IAsyncDisposable> _listeners = [];
     private HttpHost _host = null!;
 
-    private SqlServer(SqlOptions options, ILoggerFactory logs, HttpSecurity? security) => (_options, Logs, Security) = (options, logs, security);
+    private SqlServer(SqlOptions options, ILoggerFactory logs, HttpSecurity? security)
+    {
+        _options = options;
+        Logs = logs;
+        Security = security;
+    }
 
     public Uri Address => _host.Address;
 

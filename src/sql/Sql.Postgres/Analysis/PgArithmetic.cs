@@ -22,19 +22,26 @@ internal static class PgArithmetic
     };
 
     /// <exception cref="SqlException">Finite numbers gave an infinite result.</exception>
-    public static double Checked(double result, double left, double right = 0) =>
-        double.IsInfinity(result) && double.IsFinite(left) && double.IsFinite(right)
-            ? throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow")
-            : result;
+    public static double Checked(double result, double left, double right = 0)
+    {
+        if (double.IsInfinity(result) && double.IsFinite(left) && double.IsFinite(right))
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow");
+        }
+
+        return result;
+    }
 
     private static Func<object, object, object?> OfIntegers(char sign, SqlType type)
     {
-        var (isLong, isShort) = (type == SqlType.Bigint, type == PgTypes.Smallint);
+        var isLong = type == SqlType.Bigint;
+        var isShort = type == PgTypes.Smallint;
         return (left, right) =>
         {
             try
             {
-                var (x, y) = (PgCasts.Long(left), PgCasts.Long(right));
+                var x = PgCasts.Long(left);
+                var y = PgCasts.Long(right);
                 var result = checked(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, '/' => x / y, _ => y == -1 ? 0 : x % y });
                 return isLong ? result : (object)checked(isShort ? (short)result : (int)result);
             }

@@ -13,7 +13,12 @@ internal sealed partial class PgCompiler
     public Compiled Table(Call call)
     {
         var arguments = call.Arguments.Select(Compile).ToArray();
-        return Apply(call.Name, arguments) is { } rows ? rows : throw NoFunction(call.Name, arguments);
+        if (Apply(call.Name, arguments) is not { } rows)
+        {
+            throw NoFunction(call.Name, arguments);
+        }
+
+        return rows;
     }
 
     /// <summary>The error for a call that fits no function.</summary>
@@ -135,14 +140,16 @@ internal sealed partial class PgCompiler
         var values = arguments.Select((argument, index) => Cast(argument, types[index])).ToArray();
         var call = new PgCall(
             context, [.. arguments.Select((argument, index) => PgTypes.FirstIndexOf(argument.Type) == 0 ? argument.Type! : types[index])], result);
-        var (body, takesNull) = (form.Body, form.AcceptsNull);
+        var body = form.Body;
+        var takesNull = form.AcceptsNull;
         return form.IsVolatile || form.IsTable || !values.All(value => value.IsConstant)
             ? new Compiled(result, Invoke)
             : Of(result, values, row => context.Keep(Invoke(row)));
 
         object? Invoke(object?[] row)
         {
-            var (given, bytes) = (new object?[values.Length], 0L);
+            var given = new object?[values.Length];
+            var bytes = 0L;
             for (var i = 0; i < given.Length; i++)
             {
                 if ((given[i] = values[i].Evaluate(row)) is null && !takesNull)

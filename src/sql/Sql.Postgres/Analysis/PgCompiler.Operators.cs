@@ -32,7 +32,8 @@ internal sealed partial class PgCompiler
     /// <summary>The type in which two values are compared or calculated with; null if there is none.</summary>
     public static SqlType? TypeOf(Compiled left, Compiled right)
     {
-        var (first, second) = (left.IsUntyped ? null : left.Type, right.IsUntyped ? null : right.Type);
+        var first = left.IsUntyped ? null : left.Type;
+        var second = right.IsUntyped ? null : right.Type;
         if (first is null || second is null)
         {
             // A literal is not cut to the length of a "char".
@@ -85,7 +86,8 @@ internal sealed partial class PgCompiler
             case "IS NOT NULL":
                 return IsNull(unary.Operand, isNull: false);
             case "IS TRUE" or "IS FALSE":
-                var (test, wanted) = (Condition(unary.Operand, unary.Operator), unary.Operator == "IS TRUE");
+                var test = Condition(unary.Operand, unary.Operator);
+                var wanted = unary.Operator == "IS TRUE";
                 return Of(SqlType.Boolean, [test], row => Box(test.Evaluate(row) is bool flag && flag == wanted));
             default:
                 var value = Compile(unary.Operand);
@@ -106,7 +108,8 @@ internal sealed partial class PgCompiler
         {
             case { Operator: "AND" or "OR" }:
                 // A long chain is a left-deep tree. Use a loop, to avoid one level of recursion per part.
-                var (parts, first) = (new Stack<Expression>(), (Expression)binary);
+                var parts = new Stack<Expression>();
+                var first = (Expression)binary;
                 for (; first is Binary chain && chain.Operator == binary.Operator; first = chain.Left)
                 {
                     parts.Push(chain.Right);
@@ -170,7 +173,8 @@ internal sealed partial class PgCompiler
         }
 
         Compiled[] Tests(string by) => [.. left.Zip(right, (first, second) => Operator(by, SlotFor(first, 0), SlotFor(second, 1)))];
-        var (equal, tests) = (Tests("="), Tests(sign));
+        var equal = Tests("=");
+        var tests = Tests(sign);
         return Of(SqlType.Boolean, [.. left, .. right], row =>
         {
             for (var i = 0; ; i++)
@@ -275,7 +279,8 @@ internal sealed partial class PgCompiler
 
     private Compiled Quantified(Quantified any)
     {
-        var (value, array) = (Compile(any.Value), Compile(any.Array));
+        var value = Compile(any.Value);
+        var array = Compile(any.Array);
         array = array.IsUntyped ? Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!))) : array;
         var item = Slot(
             PgTypes.ItemOf(array.Type) ?? throw SqlError.Of(SqlError.WrongObjectType,

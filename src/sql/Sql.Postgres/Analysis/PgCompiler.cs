@@ -58,9 +58,12 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     public Compiled Condition(Expression expression, string place)
     {
         var value = Compile(expression);
-        return value.IsUntyped || value.Type == SqlType.Boolean
-            ? Cast(value, SqlType.Boolean)
-            : throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
+        if (!value.IsUntyped && value.Type != SqlType.Boolean)
+        {
+            throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
+        }
+
+        return Cast(value, SqlType.Boolean);
     }
 
     /// <summary>Casts as <c>::</c> does.</summary>
@@ -78,10 +81,16 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     /// <summary>Casts as storing in a column does.</summary>
     /// <exception cref="SqlException">The cast has to be written out.</exception>
-    public Compiled Assign(Compiled value, SqlType type) => value.IsUntyped || value.Type is null || PgCasts.IsAssignable(value.Type, type)
-        ? Cast(value, type)
-        : throw SqlError.Of(
-            SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
+    public Compiled Assign(Compiled value, SqlType type)
+    {
+        if (!value.IsUntyped && value.Type is not null && !PgCasts.IsAssignable(value.Type, type))
+        {
+            throw SqlError.Of(
+                SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
+        }
+
+        return Cast(value, type);
+    }
 
     /// <summary>Casts values to the one type that they need as the branches of a CASE or UNION.</summary>
     /// <param name="place">What needs the type, for the error.</param>
@@ -134,7 +143,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     /// <summary>A function of two values that is null if one of them is.</summary>
     private static Compiled Strict(SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
     {
-        var (first, second) = (left.Evaluate, right.Evaluate);
+        var first = left.Evaluate;
+        var second = right.Evaluate;
         return Of(type, [left, right], row =>
         {
             try
@@ -177,7 +187,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private Compiled Parameter(int number)
     {
-        var (known, value) = (context.Parameters.TypeOf(number), context.Parameters.ValueOf(number));
+        var known = context.Parameters.TypeOf(number);
+        var value = context.Parameters.ValueOf(number);
         return known is not null ? Constant(known, value)
             : Constant(SqlType.String, value) with
             {
@@ -194,15 +205,21 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>Compiles an expression in a place where a string would fit.</summary>
-    private Compiled Operand(Expression expression) =>
-        expression is ColumnReference reference && !scope.Columns.Any(column => column.IsNamedBy(reference))
-            ? throw WithQuoteAdvice(reference)
-            : Compile(expression);
+    private Compiled Operand(Expression expression)
+    {
+        if (expression is ColumnReference reference && !scope.Columns.Any(column => column.IsNamedBy(reference)))
+        {
+            throw WithQuoteAdvice(reference);
+        }
+
+        return Compile(expression);
+    }
 
     /// <summary>Other dialects write strings in double quotes. The syntax tree does not keep them, so the statement's text tells.</summary>
     private SqlException WithQuoteAdvice(ColumnReference reference)
     {
-        var (error, name) = (Unresolved(scope, reference), reference.Name);
+        var error = Unresolved(scope, reference);
+        var name = reference.Name;
         var isQuoted = name.Any(char.IsUpper)
             || context.Session.Query.Contains($"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
         return isQuoted && reference.Source is null && !scope.Columns.Any(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
@@ -263,7 +280,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var (type, results) = Unify([.. @case.Cases.Select(entry => Operand(entry.Then)), Operand(@case.Else ?? new Literal(null))], "CASE");
         return Of(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
-            var (value, index) = (subject?.Evaluate(row), 0);
+            var value = subject?.Evaluate(row);
+            var index = 0;
             while (index < whens.Length && (tests is null ? whens[index].Evaluate(row) : tests[index](value, row)) is not true)
             {
                 index++;
@@ -301,17 +319,24 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return Of(Nesting.Computed(type), values, row => PartsOf(values, row));
     }
 
-    private static Compiled Field(Compiled value, string name) => value.Type is StructType row
-        ? Field(value, PgJson.FieldOf(row, name))
-        : throw SqlError.Of(
-            SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
+    private static Compiled Field(Compiled value, string name)
+    {
+        if (value.Type is not StructType row)
+        {
+            throw SqlError.Of(
+                SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
+        }
+
+        return Field(value, PgJson.FieldOf(row, name));
+    }
 
     private static Compiled Field(Compiled value, int index) =>
         Strict(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
 
     private Compiled Subscript(Subscript subscript)
     {
-        var (value, index) = (Compile(subscript.Value), Compile(subscript.Index));
+        var value = Compile(subscript.Value);
+        var index = Compile(subscript.Index);
         if (value.Type is MapType map)
         {
             return Strict(map.Value, value, Assign(index, map.Key), (all, key) =>

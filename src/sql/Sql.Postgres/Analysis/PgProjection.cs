@@ -20,14 +20,23 @@ internal static class PgProjection
             { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
             _ => ColumnsOf(item.Of, scope, all),
         }).Take(MaxColumns + 1).ToList();
-        return results.Count <= MaxColumns
-            ? results
-            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
+        if (results.Count > MaxColumns)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
+        }
+
+        return results;
     }
 
-    private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type) => type is StructType fields
-        ? fields.Fields.Select(field => new ResultItem(PgNames.Shown(field.Name), new Field(row, field.Name)))
-        : throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
+    private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type)
+    {
+        if (type is not StructType fields)
+        {
+            throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
+        }
+
+        return fields.Fields.Select(field => new ResultItem(PgNames.Shown(field.Name), new Field(row, field.Name)));
+    }
 
     /// <summary>A qualified star, such as <c>t.*</c>, also includes the source's columns that USING has merged.</summary>
     private static List<ResultItem> ColumnsOf(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)

@@ -66,9 +66,15 @@ internal static partial class AclItems
 
     private static IEnumerable<object?> Explode(PgCatalog catalog, string item)
     {
-        var parts = Item().Match(item) is { Success: true } match ? match.Groups : throw PgText.Invalid(item, PgTypes.AclItem);
+        if (Item().Match(item) is not { Success: true } match)
+        {
+            throw PgText.Invalid(item, PgTypes.AclItem);
+        }
+
+        var parts = match.Groups;
         var grantee = parts["grantee"].Length == 0 ? 0 : catalog.OidOf(PgTypes.RegRole, parts["grantee"].Value);
-        var (grantor, letters) = (catalog.OidOf(PgTypes.RegRole, parts["grantor"].Value), parts["letters"].Value);
+        var grantor = catalog.OidOf(PgTypes.RegRole, parts["grantor"].Value);
+        var letters = parts["letters"].Value;
         return Letters.Zip(Privileges).Where(right => letters.Contains(right.First, StringComparison.Ordinal)).Select(
             object? (right) => new object?[] { grantor, grantee, right.Second, letters.Contains($"{right.First}*", StringComparison.Ordinal) });
     }

@@ -34,7 +34,8 @@ internal static class ObjectAddresses
 
     private static Identified? Find(PgCatalog catalog, object?[] address)
     {
-        var (table, oid) = (catalog.Find((long)address[0]!)?.Name ?? "", (long)address[1]!);
+        var table = catalog.Find((long)address[0]!)?.Name ?? "";
+        var oid = (long)address[1]!;
         var type = Array.Find(Tables, entry => entry.Table == table).Type;
         return table switch
         {
@@ -82,7 +83,8 @@ internal static class ObjectAddresses
     {
         var table = Array.Find(Tables, entry => entry.Type == type).Table
             ?? throw SqlError.Of(SqlError.FeatureNotSupported, $"the catalog has no objects of the type \"{type}\"");
-        var (isColumn, last) = (type.EndsWith(" column", StringComparison.Ordinal), names.LastOrDefault());
+        var isColumn = type.EndsWith(" column", StringComparison.Ordinal);
+        var last = names.LastOrDefault();
         var owner = isColumn || table == "pg_constraint" ? catalog.Find(catalog.OidOf(PgTypes.RegClass, Qualified(names.SkipLast(1)))) : null;
         var oid = table switch
         {
@@ -94,9 +96,12 @@ internal static class ObjectAddresses
         };
         var number = isColumn && owner is not null ? catalog.Describe(owner).Columns.ToList().FindIndex(column => column.Name == last) + 1 : 0;
         object?[] address = [SystemTable.OidOf(table), oid, number];
-        return Find(catalog, address)?.Type == type
-            ? address
-            : throw SqlError.Of(SqlError.UndefinedObject, $"{type} \"{string.Join('.', names)}\" does not exist");
+        if (Find(catalog, address)?.Type != type)
+        {
+            throw SqlError.Of(SqlError.UndefinedObject, $"{type} \"{string.Join('.', names)}\" does not exist");
+        }
+
+        return address;
     }
 
     private static IEnumerable<(long Oid, string Name)> Named(PgCatalog catalog, string table) => table switch

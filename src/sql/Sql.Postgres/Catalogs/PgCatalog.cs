@@ -37,7 +37,9 @@ internal sealed class PgCatalog : IPgCatalog
     /// <param name="sources">Only the streams and tables that the user may know of.</param>
     public PgCatalog(Catalog sources, IPgSession session, ICatalogHost host)
     {
-        (_sources, Session, Host) = (sources, session, host);
+        _sources = sources;
+        Session = session;
+        Host = host;
 
         // A table uses three OIDs: for itself, its index and its key.
         _public = new(() => Number(
@@ -116,7 +118,8 @@ internal sealed class PgCatalog : IPgCatalog
         }
 
         var parts = PgSchemas.Split(text, '.');
-        var (schema, name) = (parts.Count > 1 ? parts[^2] : null, parts[^1]);
+        var schema = parts.Count > 1 ? parts[^2] : null;
+        var name = parts[^1];
         return regType == PgTypes.RegClass ? Candidates(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null)
             : ObjectNames.Find(this, regType, text);
     }

@@ -23,7 +23,9 @@ internal static class PgSchemas
     /// <summary>Splits a qualified name or a list of names. Parts in double quotes keep their case, and the others fold to lower case.</summary>
     public static List<string> Split(string text, char separator)
     {
-        var (parts, part, isQuoted) = (new List<string>(), new StringBuilder(), false);
+        var parts = new List<string>();
+        var part = new StringBuilder();
+        var isQuoted = false;
         for (var at = 0; at < text.Length; at++)
         {
             var next = text[at];

@@ -28,7 +28,8 @@ internal static class SessionRows
 
     private static Cells Setting(IPgSession session, string name)
     {
-        var (value, info) = (session.Setting(name), session.Describe(name));
+        var value = session.Setting(name);
+        var info = session.Describe(name);
         return
         [
             ("name", name), ("setting", value), ("context", info is { IsFixed: true } ? "internal" : "user"),

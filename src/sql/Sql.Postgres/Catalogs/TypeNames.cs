@@ -13,7 +13,8 @@ internal static class TypeNames
             return item is null || item.IsArray ? item : PgOids.Find(item.ArrayOid);
         }
 
-        var (open, close) = (text.IndexOf('(', StringComparison.Ordinal), text.IndexOf(')', StringComparison.Ordinal));
+        var open = text.IndexOf('(', StringComparison.Ordinal);
+        var close = text.IndexOf(')', StringComparison.Ordinal);
         if (open > 0 && close > open)
         {
             text = text[..open].TrimEnd() + text[(close + 1)..];

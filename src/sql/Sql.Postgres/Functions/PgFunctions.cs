@@ -53,8 +53,10 @@ internal sealed class PgFunctions
         bool isVolatile = false,
         Func<IReadOnlyList<SqlType>, SqlType>? result = null)
     {
-        var (open, close) = (signature.IndexOf('(', StringComparison.Ordinal), signature.IndexOf(')', StringComparison.Ordinal));
-        var (parameters, returns) = (signature[(open + 1)..close], signature[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        var open = signature.IndexOf('(', StringComparison.Ordinal);
+        var close = signature.IndexOf(')', StringComparison.Ordinal);
+        var parameters = signature[(open + 1)..close];
+        var returns = signature[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (returns[^1].Contains(':', StringComparison.Ordinal))
         {
             var row = new StructType(
@@ -93,7 +95,8 @@ internal sealed class PgFunctions
     {
         // An untyped operand of a binary operator prefers the type of the other operand.
         var operandType = !char.IsAsciiLetter(name[0]) && arguments is [_, _] ? arguments[0] ?? arguments[1] : null;
-        var (best, lowestCost) = (default((PgForm, SqlType[], SqlType)?), int.MaxValue);
+        var best = default((PgForm, SqlType[], SqlType)?);
+        var lowestCost = int.MaxValue;
         foreach (var form in _byName.GetValueOrDefault(name) ?? [])
         {
             if (form.IsVariadic ? arguments.Length < form.Parameters.Length - 1 : arguments.Length != form.Parameters.Length)

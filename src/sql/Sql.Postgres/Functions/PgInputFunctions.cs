@@ -28,7 +28,8 @@ internal static partial class PgInputFunctions
 
     private static SqlException? ErrorOf(PgCall call, object?[] values)
     {
-        var (text, (type, length)) = ((string)values[0]!, PgParser.ParseType((string)values[1]!));
+        var text = (string)values[0]!;
+        var (type, length) = PgParser.ParseType((string)values[1]!);
         try
         {
             PgText.ParseConstant(text, type, call.Context);
@@ -51,10 +52,12 @@ internal static partial class PgInputFunctions
         var parts = Size().Match(text);
         var unit = parts.Groups[2].Value.ToLowerInvariant();
         var power = unit is "" or "b" ? 0 : Array.IndexOf(SizeUnits, unit);
-        return parts.Success && power >= 0
-            && decimal.TryParse(parts.Groups[1].ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out var size)
-            ? (long)Math.Round(size * (1L << (10 * power)), MidpointRounding.AwayFromZero)
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" is no size; write a number with bytes, kB, MB, GB, TB or PB");
+        if (!parts.Success || power < 0 || !decimal.TryParse(parts.Groups[1].ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out var size))
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" is no size; write a number with bytes, kB, MB, GB, TB or PB");
+        }
+
+        return (long)Math.Round(size * (1L << (10 * power)), MidpointRounding.AwayFromZero);
     }
 
     [GeneratedRegex(@"^\s*([+-]?[0-9.]{1,40}(?:[eE][+-]?[0-9]{1,3})?)\s*([A-Za-z]{0,5})\s*$")]

@@ -109,13 +109,25 @@ internal static class PgJsonFunctions
         (found, step) => found is not { } value || step is null ? null
             : Field(value, step) ?? (int.TryParse(step, CultureInfo.InvariantCulture, out var index) ? Item(value, index) : null));
 
-    private static IEnumerable<JsonElement> ItemsOf(string json) => PgJson.Parse(json) is { ValueKind: JsonValueKind.Array } array
-        ? array.EnumerateArray()
-        : throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON array");
+    private static IEnumerable<JsonElement> ItemsOf(string json)
+    {
+        if (PgJson.Parse(json) is not { ValueKind: JsonValueKind.Array } array)
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON array");
+        }
 
-    private static List<(string Name, JsonElement Value)> FieldsOf(string json) => PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value
-        ? PgJson.FieldsOf(value)
-        : throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON object");
+        return array.EnumerateArray();
+    }
+
+    private static List<(string Name, JsonElement Value)> FieldsOf(string json)
+    {
+        if (PgJson.Parse(json) is not { ValueKind: JsonValueKind.Object } value)
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON object");
+        }
+
+        return PgJson.FieldsOf(value);
+    }
 
     private static IEnumerable<JsonElement> AsItems(JsonElement value) => value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : [value];
 

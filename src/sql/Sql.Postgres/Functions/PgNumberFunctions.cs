@@ -151,7 +151,8 @@ internal static class PgNumberFunctions
     /// <summary>Takes the next unit from 10,240 on, and rounds halves away from zero.</summary>
     private static string Size(BigInteger bytes)
     {
-        var (unit, size) = (0, bytes);
+        var unit = 0;
+        var size = bytes;
         while (BigInteger.Abs(size) >= 10_240 && unit < SizeUnits.Length - 1)
         {
             size = Decimals.Divide(bytes, BigInteger.One << (10 * ++unit), Rounding.HalfAway);

@@ -20,7 +20,8 @@ internal static partial class PgNumberPattern
 
         var isFilled = parts.RemoveAll(part => part == "FM") == 0;
         var point = parts.FindIndex(part => part is "." or "D") is >= 0 and var found ? found : parts.Count;
-        var (integerPlaces, fractionPlaces) = (parts[..point].FindAll(IsDigit), parts[point..].FindAll(IsDigit));
+        var integerPlaces = parts[..point].FindAll(IsDigit);
+        var fractionPlaces = parts[point..].FindAll(IsDigit);
         var rounded = PgNumbers.Round(number, fractionPlaces.Count);
         var digits = DigitsOf(Decimals.TextOf(rounded, fractionPlaces.Count).TrimStart('-'), integerPlaces, fractionPlaces, isFilled);
         var blank = isFilled ? " " : "";
@@ -30,7 +31,9 @@ internal static partial class PgNumberPattern
         var plus = signAt >= 0 && parts[signAt] == "S" ? "+" : blank;
         var sign = PgNumbers.SignOf(rounded) < 0 ? "-" : plus;
         var isSignFloating = signAt < 0 || (parts[signAt] == "S" && signAt < parts.FindIndex(IsDigit));
-        var (result, next, hasBegun) = (new StringBuilder(), 0, false);
+        var result = new StringBuilder();
+        var next = 0;
+        var hasBegun = false;
         foreach (var part in parts)
         {
             var text = part switch

@@ -52,7 +52,10 @@ internal static class PgPatternFunctions
 
     private static string Replace(object?[] values)
     {
-        var (text, with, result, end) = ((string)values[0]!, (string)values[2]!, new StringBuilder(), 0);
+        var text = (string)values[0]!;
+        var with = (string)values[2]!;
+        var result = new StringBuilder();
+        var end = 0;
         foreach (var match in Matches(values, 3))
         {
             result.Append(text, end, match.Index - end);
@@ -77,7 +80,9 @@ internal static class PgPatternFunctions
     /// <summary>An empty match splits nothing at the ends of the text, or right behind another match.</summary>
     private static List<object?> Split(object?[] values)
     {
-        var (text, parts, end) = ((string)values[0]!, new List<object?>(), 0);
+        var text = (string)values[0]!;
+        var parts = new List<object?>();
+        var end = 0;
         foreach (var match in Matches(values, 2, isAll: true))
         {
             if (match.Length > 0 || (match.Index > end && match.Index < text.Length))

@@ -36,9 +36,12 @@ internal static class PgPatterns
         try
         {
             var flags = (key[0] == 'i' ? "(?i)" : "") + (key[1] is 's' or 'w' ? "(?s)" : "") + (key[1] is 'n' or 'w' ? "(?m)" : "");
-            return key.Length <= MaxLength
-                ? new RegularExpression(flags + AsJava(key[2..], key[1]), RegexDialect.Java)
-                : throw new FormatException($"it has more than {MaxLength} characters");
+            if (key.Length > MaxLength)
+            {
+                throw new FormatException($"it has more than {MaxLength} characters");
+            }
+
+            return new RegularExpression(flags + AsJava(key[2..], key[1]), RegexDialect.Java);
         }
         catch (FormatException e)
         {
@@ -49,7 +52,8 @@ internal static class PgPatterns
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
     public static RegularExpression Regex(string pattern, string flags = "")
     {
-        var (letters, lines) = ('c', 's');
+        var letters = 'c';
+        var lines = 's';
         if (pattern is ['(', '?', >= 'a' and <= 'z', ..] && pattern.IndexOf(')', StringComparison.Ordinal) is > 0 and var end)
         {
             (flags, pattern) = (flags + pattern[2..end], pattern[(end + 1)..]);
@@ -72,21 +76,27 @@ internal static class PgPatterns
     /// <summary>Matches with LIKE, where a backslash escapes. It goes back only to the last %, so no pattern takes exponential time.</summary>
     public static bool IsLike(string text, string pattern)
     {
-        var (at, next, retryAt, retryNext) = (0, 0, 0, -1);
+        var at = 0;
+        var next = 0;
+        var retryAt = 0;
+        var retryNext = -1;
         while (at < text.Length)
         {
             var sign = next < pattern.Length ? pattern[next] : default(char?);
             if (sign == '%')
             {
-                (retryAt, retryNext) = (at, ++next);
+                retryAt = at;
+                retryNext = ++next;
             }
             else if (sign == '_')
             {
-                (at, next) = (at + (char.IsSurrogatePair(text, at) ? 2 : 1), next + 1);
+                at = at + (char.IsSurrogatePair(text, at) ? 2 : 1);
+                next = next + 1;
             }
             else if (sign is not null && text[at] == (sign != '\\' ? sign : ++next < pattern.Length ? pattern[next] : throw EndsWithEscape()))
             {
-                (at, next) = (at + 1, next + 1);
+                at = at + 1;
+                next = next + 1;
             }
             else if (retryNext < 0)
             {
@@ -94,7 +104,8 @@ internal static class PgPatterns
             }
             else
             {
-                (at, next) = (retryAt += char.IsSurrogatePair(text, retryAt) ? 2 : 1, retryNext);
+                at = retryAt += char.IsSurrogatePair(text, retryAt) ? 2 : 1;
+                next = retryNext;
             }
         }
 
@@ -104,7 +115,8 @@ internal static class PgPatterns
     /// <summary>Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.</summary>
     public static string WithBackslashes(string pattern, string escape)
     {
-        var (result, sign) = (new StringBuilder(), EscapeOf(escape));
+        var result = new StringBuilder();
+        var sign = EscapeOf(escape);
         for (var i = 0; i < pattern.Length; i++)
         {
             _ = pattern[i] == sign ? result.Append('\\').Append(++i < pattern.Length ? pattern[i] : throw EndsWithEscape())
@@ -117,7 +129,9 @@ internal static class PgPatterns
     /// <summary>Rewrites a pattern of SIMILAR TO as a regular expression.</summary>
     public static string OfSimilar(string pattern, string escape)
     {
-        var (result, sign, isInSet) = (new StringBuilder("^(?:"), EscapeOf(escape), false);
+        var result = new StringBuilder("^(?:");
+        var sign = EscapeOf(escape);
+        var isInSet = false;
         for (var i = 0; i < pattern.Length; i++)
         {
             if (pattern[i] == sign)
@@ -153,7 +167,8 @@ internal static class PgPatterns
     private static string AsJava(string pattern, char lines)
     {
         // The index of a set's first member, where a bracket is a member too; -1 outside of sets.
-        var (result, set) = (new StringBuilder(), -1);
+        var result = new StringBuilder();
+        var set = -1;
         for (var i = 0; i < pattern.Length; i++)
         {
             var rest = pattern.AsSpan(i);

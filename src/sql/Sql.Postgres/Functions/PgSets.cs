@@ -31,7 +31,8 @@ internal static class PgSets
 
     private static IEnumerable<long> IntegerSeries(object?[] values)
     {
-        var (last, step) = (PgCasts.Long(values[1]!), values.Length > 2 ? PgCasts.Long(values[2]!) : 1);
+        var last = PgCasts.Long(values[1]!);
+        var step = values.Length > 2 ? PgCasts.Long(values[2]!) : 1;
         for (Int128 number = step == 0 ? throw ZeroStep() : PgCasts.Long(values[0]!); step > 0 ? number <= last : number >= last; number += step)
         {
             yield return (long)number;
@@ -44,7 +45,12 @@ internal static class PgSets
     /// <param name="values">Begin with the first and the last value.</param>
     private static IEnumerable<object?> Series(object?[] values, int direction, Func<object, object> next)
     {
-        var first = direction == 0 ? throw ZeroStep() : values[0]!;
+        if (direction == 0)
+        {
+            throw ZeroStep();
+        }
+
+        var first = values[0]!;
         for (var value = first; Math.Sign(Values.Compare(value, values[1]!)) != direction; value = next(value))
         {
             yield return value;
@@ -53,10 +59,13 @@ internal static class PgSets
 
     private static IEnumerable<object?> Subscripts(PgCall call, object?[] values)
     {
-        var items = PgTypes.ItemOf(call.Types[0]) is not null
-            ? (IList?)values[0]
-            : throw SqlError.Of(
+        if (PgTypes.ItemOf(call.Types[0]) is null)
+        {
+            throw SqlError.Of(
                 SqlError.UndefinedFunction, $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
+        }
+
+        var items = (IList?)values[0];
         for (var dimension = (int)values[1]!; dimension != 1 && items is not null; dimension--)
         {
             items = dimension > 1 && items.Count > 0 ? items[0] as List<object?> : null;

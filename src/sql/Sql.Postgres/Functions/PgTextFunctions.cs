@@ -83,8 +83,15 @@ internal static partial class PgTextFunctions
     }
 
     /// <summary>The exclusive, zero-based end of a substring whose start is one-based.</summary>
-    public static long EndOf(int from, int count) =>
-        count >= 0 ? from - 1L + count : throw SqlError.Of(SqlError.SubstringError, "the length of a substring is 0 or more");
+    public static long EndOf(int from, int count)
+    {
+        if (count < 0)
+        {
+            throw SqlError.Of(SqlError.SubstringError, "the length of a substring is 0 or more");
+        }
+
+        return from - 1L + count;
+    }
 
     /// <summary>Joins texts, unless the result would be too long.</summary>
     public static string Join(string sign, IReadOnlyList<string> parts)
@@ -163,7 +170,8 @@ internal static partial class PgTextFunctions
 
     private static string Translate(string text, string from, string to)
     {
-        var (others, letters) = (to.EnumerateRunes().Select(letter => letter.ToString()).ToList(), new Dictionary<Rune, string>());
+        var others = to.EnumerateRunes().Select(letter => letter.ToString()).ToList();
+        var letters = new Dictionary<Rune, string>();
         foreach (var (index, letter) in from.EnumerateRunes().Index())
         {
             letters.TryAdd(letter, others.ElementAtOrDefault(index) ?? "");
@@ -188,7 +196,8 @@ internal static partial class PgTextFunctions
 
     private static string Format(string form, PgCall call, object?[] values)
     {
-        var (index, length) = (0, 0L);
+        var index = 0;
+        var length = 0L;
         return Placeholder().Replace(form, match =>
         {
             if (Allocations.Counted(match).Value == "%%")

@@ -19,9 +19,12 @@ internal static class PgTimeFields
         var micros = type == SqlType.Date ? PgTimes.MicrosOfDate((int)value) : PgTimes.MicrosOf(value);
         if (PgTimes.IsInfinite(micros))
         {
-            return unit is "epoch" or "year" or "isoyear" or "decade" or "century" or "millennium"
-                ? throw SqlError.Of(SqlError.FeatureNotSupported, $"the {unit} of an infinite time is not supported")
-                : null;
+            if (unit is "epoch" or "year" or "isoyear" or "decade" or "century" or "millennium")
+            {
+                throw SqlError.Of(SqlError.FeatureNotSupported, $"the {unit} of an infinite time is not supported");
+            }
+
+            return null;
         }
 
         var offset = type == PgTypes.TimestampTz ? PgZones.OffsetAt(micros, zone) : default(long?);
@@ -40,7 +43,8 @@ internal static class PgTimeFields
     /// <param name="zone">Null for a timestamp without time zone.</param>
     public static object Truncate(string field, object timestamp, TimeZoneInfo? zone)
     {
-        var (unit, micros) = (Units.Get(field), PgTimes.MicrosOf(timestamp));
+        var unit = Units.Get(field);
+        var micros = PgTimes.MicrosOf(timestamp);
         if (PgTimes.IsInfinite(micros))
         {
             return timestamp;

@@ -69,10 +69,16 @@ internal static class PgTimeFunctions
     private static double? Part(string field, object value, SqlType type, TimeZoneInfo zone) =>
         PgTimeFields.Extract(field, value, type, zone) is { } part ? PgCasts.ToDouble(part) : null;
 
-    private static Interval Offset(Interval east) => east is { Months: 0, Days: 0 }
-        ? east
-        : throw SqlError.Of(SqlError.InvalidParameterValue,
-            $"the offset \"{east}\" has days or months; a time zone takes hours, minutes and seconds");
+    private static Interval Offset(Interval east)
+    {
+        if (east is not { Months: 0, Days: 0 })
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue,
+                $"the offset \"{east}\" has days or months; a time zone takes hours, minutes and seconds");
+        }
+
+        return east;
+    }
 
     private static object OfEpoch(double seconds) => double.IsInfinity(seconds) ? PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue)
         : Math.Abs(seconds) < 9.2e12 ? PgTimes.Timestamp(((long)seconds * PgTimes.Second) + (long)Math.Round(seconds % 1 * PgTimes.Second))
@@ -100,7 +106,8 @@ internal static class PgTimeFunctions
         var size = stride.Span > 0
             ? checked((long)stride.Span)
             : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "date_bin needs a positive stride");
-        var (micros, start) = (PgTimes.MicrosOf(time), PgTimes.MicrosOf(origin));
+        var micros = PgTimes.MicrosOf(time);
+        var start = PgTimes.MicrosOf(origin);
         return PgTimes.IsInfinite(micros) ? time
             : PgTimes.IsInfinite(start) ? throw PgTimes.OutOfRange("origin")
             : PgTimes.Timestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
@@ -119,7 +126,8 @@ internal static class PgTimeFunctions
             return -Age(later: earlier, earlier: later);
         }
 
-        var (to, from) = (PgTimes.PartsOf(PgTimes.DateOf(later)), PgTimes.PartsOf(PgTimes.DateOf(earlier)));
+        var to = PgTimes.PartsOf(PgTimes.DateOf(later));
+        var from = PgTimes.PartsOf(PgTimes.DateOf(earlier));
         var micros = PgTimes.TimeOf(later) - PgTimes.TimeOf(earlier);
         var days = to.Day - from.Day - (micros < 0 ? 1 : 0);
         var months = ((to.Year - from.Year) * 12) + to.Month - from.Month - (days < 0 ? 1 : 0);

@@ -47,10 +47,17 @@ internal static class PgTimeOperators
 
     private static int Later(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.Date(date + days);
 
-    private static Interval Difference(object later, object earlier) => (PgTimes.MicrosOf(later), PgTimes.MicrosOf(earlier)) is var (to, from)
-        && !PgTimes.IsInfinite(to) && !PgTimes.IsInfinite(from)
-            ? Justified(new Interval(0, 0, checked(to - from)), hasMonths: false)
-            : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
+    private static Interval Difference(object later, object earlier)
+    {
+        var to = PgTimes.MicrosOf(later);
+        var from = PgTimes.MicrosOf(earlier);
+        if (PgTimes.IsInfinite(to) || PgTimes.IsInfinite(from))
+        {
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
+        }
+
+        return Justified(new Interval(0, 0, checked(to - from)), hasMonths: false);
+    }
 
     /// <summary>The same span with less than a day in its time, and if it has months, with less than 30 days.</summary>
     private static Interval Justified(Interval span, bool hasMonths)

@@ -22,7 +22,8 @@ internal static partial class PgTimePattern
         }
 
         var offset = zone is null ? 0 : PgZones.OffsetAt(micros, zone);
-        var (days, time) = (PgTimes.DateOf(micros + offset), PgTimes.TimeOf(micros + offset));
+        var days = PgTimes.DateOf(micros + offset);
+        var time = PgTimes.TimeOf(micros + offset);
         var (year, month, day) = PgTimes.PartsOf(days);
         return Format(pattern, part => part.Key switch
         {
@@ -53,7 +54,9 @@ internal static partial class PgTimePattern
     /// <returns>The time that the text shows, and its offset from UTC if it has one.</returns>
     public static (long Local, long? Offset) Parse(string text, string pattern)
     {
-        var (parts, fields, at) = (Known.Get(pattern), new Dictionary<string, int>(), 0);
+        var parts = Known.Get(pattern);
+        var fields = new Dictionary<string, int>();
+        var at = 0;
         for (var i = 0; i < parts.Length && at < text.Length; i++)
         {
             if (parts[i].Key.Length > 0)

@@ -112,7 +112,8 @@ internal sealed class PgLexer(string text)
 
     private string Quoted(bool hasEscapes)
     {
-        var (quote, value) = (text[_at++], new StringBuilder());
+        var quote = text[_at++];
+        var value = new StringBuilder();
         while (true)
         {
             if (_at >= text.Length)
@@ -161,9 +162,12 @@ internal sealed class PgLexer(string text)
 
         if (bytes.Count > 0)
         {
-            return Utf8.IsValid([.. bytes]) && !bytes.Contains(0)
-                ? Encoding.UTF8.GetString([.. bytes])
-                : throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+            if (!Utf8.IsValid([.. bytes]) || bytes.Contains(0))
+            {
+                throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+            }
+
+            return Encoding.UTF8.GetString([.. bytes]);
         }
 
         var sign = Ahead(1);
@@ -189,15 +193,23 @@ internal sealed class PgLexer(string text)
             point = Rune.TryCreate((char)point, (char)Hex(4), out var pair) ? pair.Value : 0;
         }
 
-        return point > 0 && Rune.IsValid(point) ? char.ConvertFromUtf32(point) : throw SyntaxError("invalid Unicode escape value");
+        if (point <= 0 || !Rune.IsValid(point))
+        {
+            throw SyntaxError("invalid Unicode escape value");
+        }
+
+        return char.ConvertFromUtf32(point);
     }
 
     private int Hex(int digits)
     {
         _at += digits;
-        return _at <= text.Length && int.TryParse(text.AsSpan(_at - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number)
-            ? number
-            : throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
+        if (_at > text.Length || !int.TryParse(text.AsSpan(_at - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number))
+        {
+            throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
+        }
+
+        return number;
     }
 
     private string DollarQuoted()
@@ -208,10 +220,20 @@ internal sealed class PgLexer(string text)
             length++;
         }
 
-        var tag = Ahead(length) == '$' ? text.Substring(_at, length + 1) : throw SyntaxError("syntax error at or near \"$\"");
+        if (Ahead(length) != '$')
+        {
+            throw SyntaxError("syntax error at or near \"$\"");
+        }
+
+        var tag = text.Substring(_at, length + 1);
         var start = _at + tag.Length;
         var end = text.IndexOf(tag, start, StringComparison.Ordinal);
-        _at = end >= 0 ? end + tag.Length : throw SyntaxError("unterminated dollar-quoted string");
+        if (end < 0)
+        {
+            throw SyntaxError("unterminated dollar-quoted string");
+        }
+
+        _at = end + tag.Length;
         return text[start..end];
     }
 

@@ -161,9 +161,12 @@ internal partial class PgParser
             throw Missing("EXCLUDE");
         }
 
-        return start.Kind == BoundKind.UnboundedFollowing || end.Kind == BoundKind.UnboundedPreceding || start.Kind > end.Kind
-            ? throw Rejected(SqlError.WindowingError, "the frame of a window ends before it starts")
-            : new Frame(unit, start, end);
+        if (start.Kind == BoundKind.UnboundedFollowing || end.Kind == BoundKind.UnboundedPreceding || start.Kind > end.Kind)
+        {
+            throw Rejected(SqlError.WindowingError, "the frame of a window ends before it starts");
+        }
+
+        return new Frame(unit, start, end);
     }
 
     private FrameBound Bound()

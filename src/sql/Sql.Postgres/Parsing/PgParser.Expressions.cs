@@ -40,7 +40,8 @@ internal partial class PgParser
     private Expression Tighter(Binding than) => Nested(() =>
     {
         var isWithin = _isWithin;
-        (_isWithin, _operators) = (true, isWithin ? _operators : 0);
+        _isWithin = true;
+        _operators = isWithin ? _operators : 0;
         var left = Prefixed();
         while (NextBinding() is var binding && binding > than)
         {
@@ -56,9 +57,15 @@ internal partial class PgParser
         return left;
     });
 
-    private void CountOperator() => _operators = _operators < MaxOperators
-        ? _operators + 1
-        : throw Wrong($"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
+    private void CountOperator()
+    {
+        if (_operators >= MaxOperators)
+        {
+            throw Wrong($"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
+        }
+
+        _operators = _operators + 1;
+    }
 
     private Binding NextBinding() => Current.Kind is not (TokenKind.Word or TokenKind.Symbol) ? Binding.None : Current.Text switch
     {
@@ -105,7 +112,12 @@ internal partial class PgParser
         }
 
         TryTake("PG_CATALOG", ".");
-        var sign = PgLexer.IsOperator(Current) ? Take().Text : throw Wrong();
+        if (!PgLexer.IsOperator(Current))
+        {
+            throw Wrong();
+        }
+
+        var sign = Take().Text;
         Expect(")");
         return sign;
     }
@@ -256,7 +268,8 @@ internal partial class PgParser
             else if (TryTake("COLLATE"))
             {
                 // Texts are always ordered by their code points.
-                if (List(Label, ".")[^1] is var name and not ("default" or "C" or "POSIX" or "ucs_basic" or "C.utf8"))
+                var name = List(Label, ".")[^1];
+                if (name is not ("default" or "C" or "POSIX" or "ucs_basic" or "C.utf8"))
                 {
                     throw Rejected(SqlError.UndefinedObject, $"collation \"{name}\" for encoding \"UTF8\" does not exist");
                 }
@@ -283,9 +296,12 @@ internal partial class PgParser
             case TokenKind.Integer or TokenKind.Decimal:
                 return Number(Take().Text);
             case TokenKind.Parameter:
-                return ushort.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) && number > 0
-                    ? new Parameter(number)
-                    : throw Rejected(SqlError.UndefinedParameter, $"there is no parameter ${Before.Text}");
+                if (!ushort.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) || number <= 0)
+                {
+                    throw Rejected(SqlError.UndefinedParameter, $"there is no parameter ${Before.Text}");
+                }
+
+                return new Parameter(number);
             case TokenKind.Symbol:
                 return InParentheses(() =>
                     IsQuery ? SubQuery(SubQueryKind.Value, null) : List(Expression) switch { [var single] => single, var items => new RowOf(items) });
@@ -298,7 +314,8 @@ internal partial class PgParser
     private Expression? Keyword()
     {
         var word = Current.Kind == TokenKind.Word ? Current.Text : "";
-        var (start, isCall) = (At, Peek().Is("("));
+        var start = At;
+        var isCall = Peek().Is("(");
         Take();
         switch (word)
         {
@@ -366,7 +383,12 @@ internal partial class PgParser
         }
 
         var (type, modifier) = SingleType();
-        var literal = Current.Kind == TokenKind.Text ? Take().Text : throw Wrong();
+        if (Current.Kind != TokenKind.Text)
+        {
+            throw Wrong();
+        }
+
+        var literal = Take().Text;
         if (type == PgTypes.Interval && IntervalFields.Any(Current.Is))
         {
             var first = Take().Text;

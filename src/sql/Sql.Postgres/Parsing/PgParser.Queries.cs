@@ -38,7 +38,8 @@ internal partial class PgParser
     protected Select Selection()
     {
         var start = Current.Start;
-        (_relations, _sources) = ([], 0);
+        _relations = [];
+        _sources = 0;
         var query = QueryExpression();
         var first = query.Branches[0].First;
         if (!Current.Is("EMIT"))
@@ -52,7 +53,12 @@ internal partial class PgParser
         }
 
         Take();
-        var emits = Current.Is("CHANGES") || Current.Is("FINAL") ? Take().Text : throw Wrong();
+        if (!Current.Is("CHANGES") && !Current.Is("FINAL"))
+        {
+            throw Wrong();
+        }
+
+        var emits = Take().Text;
         return new Select(first with { Emits = emits, Limit = TryTake("LIMIT") ? WholeNumber() : null })
         {
             Relations = _relations,
@@ -105,7 +111,12 @@ internal partial class PgParser
         var query = Limited(
             new QueryExpression(with, branches, TryTake("ORDER", "BY") ? List(Ordering) : [], null, null) { IsRecursive = isRecursive });
         _windows = outerWindows;
-        return Current.Is("FOR") ? throw Missing("locking rows with FOR") : query;
+        if (Current.Is("FOR"))
+        {
+            throw Missing("locking rows with FOR");
+        }
+
+        return query;
     });
 
     private SetOperator Quantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
@@ -172,15 +183,25 @@ internal partial class PgParser
             : new QueryBranch(joinedBy, TryTake("VALUES") ? AllOf(Rows()) : TryTake("TABLE") ? AllOf(Named()) : Query(), null);
     }
 
-    private void CountSource() =>
-        _sources = _sources < MaxSources ? _sources + 1 : throw Wrong($"more than {MaxSources} tables and queries are in one statement");
+    private void CountSource()
+    {
+        if (_sources >= MaxSources)
+        {
+            throw Wrong($"more than {MaxSources} tables and queries are in one statement");
+        }
+
+        _sources = _sources + 1;
+    }
 
     private SourceReference Rows()
     {
         var rows = List<IReadOnlyList<Expression>>(() => InParentheses(() => List(Expression)));
-        return rows.TrueForAll(row => row.Count == rows[0].Count)
-            ? new SourceReference("", "*VALUES*") { Values = rows }
-            : throw Rejected(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+        if (!rows.TrueForAll(row => row.Count == rows[0].Count))
+        {
+            throw Rejected(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+        }
+
+        return new SourceReference("", "*VALUES*") { Values = rows };
     }
 
     private Query Query()
@@ -285,10 +306,15 @@ internal partial class PgParser
 
     private List<Expression> Group() => Expression() switch { RowOf row => [.. row.Items], var value => [value] };
 
-    private List<List<Expression>> Bounded(IEnumerable<List<Expression>> sets) =>
-        sets.Take(MaxGroupingSets + 1).ToList() is { Count: <= MaxGroupingSets } all
-            ? all
-            : throw Wrong($"more than {MaxGroupingSets} grouping sets");
+    private List<List<Expression>> Bounded(IEnumerable<List<Expression>> sets)
+    {
+        if (sets.Take(MaxGroupingSets + 1).ToList() is not { Count: <= MaxGroupingSets } all)
+        {
+            throw Wrong($"more than {MaxGroupingSets} grouping sets");
+        }
+
+        return all;
+    }
 
     private JoinedSources From()
     {
@@ -310,7 +336,8 @@ internal partial class PgParser
 
     private JoinedSources Joins()
     {
-        var (from, joins) = (Source(), new List<JoinClause>());
+        var from = Source();
+        var joins = new List<JoinClause>();
         while (true)
         {
             var isNatural = TryTake("NATURAL");
@@ -380,7 +407,12 @@ internal partial class PgParser
             source = source with { Alias = Name(), ColumnAliases = Current.Is("(") ? InParentheses(() => List(Name)) : [] };
         }
 
-        return Current.Is("TABLESAMPLE") ? throw Missing("TABLESAMPLE") : source with { IsLateral = isLateral };
+        if (Current.Is("TABLESAMPLE"))
+        {
+            throw Missing("TABLESAMPLE");
+        }
+
+        return source with { IsLateral = isLateral };
     }
 
     /// <summary>Reads a name with its schema. A database before the schema is ignored, because there is only one.</summary>

@@ -10,7 +10,9 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     /// <exception cref="SqlException">A string or comment is not terminated.</exception>
     public static List<string> Split(string text)
     {
-        var (statements, start, end) = (new List<string>(), 0, 0);
+        var statements = new List<string>();
+        var start = 0;
+        var end = 0;
         StatementBudget.Step(2 * Sizes.Of(text));
         foreach (var token in PgLexer.Scan(text))
         {
@@ -22,7 +24,8 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             }
             else
             {
-                (start, end) = (end > start ? start : token.Start, token.End);
+                start = end > start ? start : token.Start;
+                end = token.End;
             }
         }
 
@@ -76,7 +79,15 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
     }
 
-    protected string Name() => IsName ? Label() : throw Wrong();
+    protected string Name()
+    {
+        if (!IsName)
+        {
+            throw Wrong();
+        }
+
+        return Label();
+    }
 
     /// <summary>Reads a name in a place where keywords are names too, such as after AS or a dot.</summary>
     protected string Label() => Current.Kind switch
@@ -98,9 +109,12 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
     private int WholeNumber()
     {
-        var number = Current.Kind == TokenKind.Integer && int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var read)
-            ? read
-            : throw Wrong();
+        if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var read))
+        {
+            throw Wrong();
+        }
+
+        var number = read;
         Take();
         return number;
     }
@@ -133,7 +147,8 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             Take();
         }
 
-        var (start, isWord) = (Current.Start, Current.Kind == TokenKind.Word && (At == 0 || !Before.Is(".")));
+        var start = Current.Start;
+        var isWord = Current.Kind == TokenKind.Word && (At == 0 || !Before.Is("."));
         var name = Label() switch
         {
             "double" when isWord && TryTake("PRECISION") => "float8",

@@ -33,7 +33,8 @@ internal static class WindowTables
 
         var source = new SourceReference(name.Name, null) { Schema = name.Source };
         relations.Add(source);
-        var (slide, size) = (new Cast(call.Arguments[2], PgTypes.Interval), new Cast(call.Arguments[^1], PgTypes.Interval));
+        var slide = new Cast(call.Arguments[2], PgTypes.Interval);
+        var size = new Cast(call.Arguments[^1], PgTypes.Interval);
         Call Bin(Expression value) => new("DATE_BIN", [slide, value, new Literal("1970-01-01 00:00:00+00")]);
         var start = isHop ? new Call("GENERATE_SERIES", [new Binary("+", Bin(new Binary("-", time, size)), slide), time, slide]) : Bin(time);
         return With(With(source, start, Start), new Binary("+", new ColumnReference(null, Start), size), "window_end");

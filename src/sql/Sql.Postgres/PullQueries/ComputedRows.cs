@@ -58,7 +58,8 @@ internal static class ComputedRows
 
         IEnumerable<object?[]> Read()
         {
-            var (number, hasFields) = (0L, sets.Exists(set => set.Type is StructType));
+            var number = 0L;
+            var hasFields = sets.Exists(set => set.Type is StructType);
             foreach (var items in SideBySide(sets, [], run))
             {
                 var row = hasFields ? [.. items.SelectMany((item, index) => Spread(item, sets[index].Type))] : items;
@@ -81,7 +82,8 @@ internal static class ComputedRows
             while (true)
             {
                 run.Cancellation.ThrowIfCancellationRequested();
-                var (items, hasAny) = (new object?[readers.Count], false);
+                var items = new object?[readers.Count];
+                var hasAny = false;
                 for (var i = 0; i < items.Length; i++)
                 {
                     if (readers[i].MoveNext())

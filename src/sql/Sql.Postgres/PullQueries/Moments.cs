@@ -26,11 +26,17 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
             return;
         }
 
-        (Count, X, Y) = (Count + 1, X + x, Y + y);
+        Count = Count + 1;
+        X = X + x;
+        Y = Y + y;
 
         // For the first row the deviations are 0, or NaN if a value is not finite.
-        var (dx, dy, scale) = ((x * Count) - X, (y * Count) - Y, Count > 1 ? 1 / (Count * (Count - 1)) : 0);
-        (Xx, Yy, Xy) = (Xx + (dx * dx * scale), Yy + (dy * dy * scale), Xy + (dx * dy * scale));
+        var dx = (x * Count) - X;
+        var dy = (y * Count) - Y;
+        var scale = Count > 1 ? 1 / (Count * (Count - 1)) : 0;
+        Xx = Xx + (dx * dx * scale);
+        Yy = Yy + (dy * dy * scale);
+        Xy = Xy + (dx * dy * scale);
     }
 
     public override void Merge(Accumulator later)
@@ -38,12 +44,20 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
         var other = (Moments)later;
         if (Count > 0 && other.Count > 0)
         {
-            var (dx, dy) = ((X / Count) - (other.X / other.Count), (Y / Count) - (other.Y / other.Count));
+            var dx = (X / Count) - (other.X / other.Count);
+            var dy = (Y / Count) - (other.Y / other.Count);
             var weight = Count * other.Count / (Count + other.Count);
-            (Xx, Yy, Xy) = (Xx + (weight * dx * dx), Yy + (weight * dy * dy), Xy + (weight * dx * dy));
+            Xx = Xx + (weight * dx * dx);
+            Yy = Yy + (weight * dy * dy);
+            Xy = Xy + (weight * dx * dy);
         }
 
-        (Count, X, Y, Xx, Yy, Xy) = (Count + other.Count, X + other.X, Y + other.Y, Xx + other.Xx, Yy + other.Yy, Xy + other.Xy);
+        Count = Count + other.Count;
+        X = X + other.X;
+        Y = Y + other.Y;
+        Xx = Xx + other.Xx;
+        Yy = Yy + other.Yy;
+        Xy = Xy + other.Xy;
     }
 
     public override object? Result() => Count == 0 ? null : finish(this);

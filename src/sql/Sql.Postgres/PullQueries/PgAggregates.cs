@@ -57,7 +57,9 @@ internal sealed class PgAggregates
 
     private PgAggregates(Call call, PgCompiler compiler, PgContext context)
     {
-        (_call, _compiler, _context) = (call, compiler, context);
+        _call = call;
+        _compiler = compiler;
+        _context = context;
         _arguments = [.. call.Arguments.Where(argument => argument is not Star).Select(compiler.Compile)];
     }
 
@@ -257,7 +259,8 @@ internal sealed class PgAggregates
             }
 
             var place = isContinuous ? fraction * (sorted.Count - 1) : Math.Max(0, Math.Ceiling(fraction * sorted.Count) - 1);
-            var (low, share) = ((int)place, place - Math.Floor(place));
+            var low = (int)place;
+            var share = place - Math.Floor(place);
             return share == 0 ? sorted[low]
                 : sorted[low] is Interval span ? span + ((Interval)sorted[low + 1] - span).Times(share)
                 : (double)sorted[low] + (share * ((double)sorted[low + 1] - (double)sorted[low]));

@@ -22,7 +22,8 @@ internal static class WindowEvaluator
         }
 
         Results.RejectGroupCalls(calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
-        var (compiler, width) = (functions.CreateCompiler(rows.Scope), rows.Scope.Columns.Count);
+        var compiler = functions.CreateCompiler(rows.Scope);
+        var width = rows.Scope.Columns.Count;
         var computed = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, context, functions, run));
         var orders = Enumerable.Range(0, calls.Count)
             .GroupBy(index => rows.Scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
@@ -59,8 +60,10 @@ internal static class WindowEvaluator
         {
             List<Ordering> by = [.. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)), .. over.OrderBy];
             var sorts = by.Select((ordering, index) => new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
-            (_keys, _functions) = ([.. by.Select(ordering => compiler.Compile(ordering.Value))], functions);
-            (_partitions, _all) = (new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare), new RowOrder(sorts, PgOrder.Compare));
+            _keys = [.. by.Select(ordering => compiler.Compile(ordering.Value))];
+            _functions = functions;
+            _partitions = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
+            _all = new RowOrder(sorts, PgOrder.Compare);
             Array.ForEach(_keys, key => RowSorter.Check(key.Type ?? SqlType.String, dialect));
         }
 
@@ -93,7 +96,8 @@ internal static class WindowEvaluator
                 {
                     using var ofState = run.Hold();
                     using var ofArguments = run.Hold();
-                    var (valueAt, last) = (function.Begin(partition, ofState, ofArguments), default(object));
+                    var valueAt = function.Begin(partition, ofState, ofArguments);
+                    var last = default(object);
                     for (var index = 0; index < partition.Count; index++)
                     {
                         run.Cancellation.ThrowIfCancellationRequested();

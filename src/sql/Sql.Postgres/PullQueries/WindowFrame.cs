@@ -25,7 +25,8 @@ internal sealed class WindowFrame
             throw SqlError.Of(SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
-        (_start, _end) = (Bound(over, frame.Unit, frame.Start, 0, compiler), Bound(over, frame.Unit, frame.End, 1, compiler));
+        _start = Bound(over, frame.Unit, frame.Start, 0, compiler);
+        _end = Bound(over, frame.Unit, frame.End, 1, compiler);
     }
 
     /// <returns>The index of the first row, and that after the last. They are equal for an empty frame.</returns>
@@ -55,7 +56,8 @@ internal sealed class WindowFrame
             return ByValue(over, bound, offset, past, compiler);
         }
 
-        var (count, sign) = (compiler.Assign(offset, SqlType.Bigint), bound.Kind == BoundKind.Preceding ? -1 : 1);
+        var count = compiler.Assign(offset, SqlType.Bigint);
+        var sign = bound.Kind == BoundKind.Preceding ? -1 : 1;
         Int128 Distance() => ((Int128)(long)Checked(count.Evaluate([])) * sign) + past;
         return unit == FrameUnit.Rows
             ? (partition, index) => (int)Int128.Clamp(index + Distance(), 0, partition.Count)
@@ -90,7 +92,8 @@ internal sealed class WindowFrame
         {
             Checked(offset.Evaluate([]));
             object?[] limit = [both[1].Evaluate(partition.Rows[index])];
-            var (low, high) = (0, partition.Count);
+            var low = 0;
+            var high = partition.Count;
             while (low < high)
             {
                 var middle = low + ((high - low) / 2);

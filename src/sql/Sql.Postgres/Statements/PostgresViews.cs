@@ -18,7 +18,11 @@ internal sealed class PostgresViews : IPostgresViews
     public static PostgresViews Instance { get; } = new();
 
     /// <summary>The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.Shown"/>.</summary>
-    public static string StoredName(string name) => name.ToUpperInvariant() is var upper && PgNames.Shown(upper) == name ? upper : name;
+    public static string StoredName(string name)
+    {
+        var upper = name.ToUpperInvariant();
+        return PgNames.Shown(upper) == name ? upper : name;
+    }
 
     public Statement ReadStatement(string text) => ViewStatementParser.Read(text);
 

@@ -44,14 +44,37 @@ internal sealed class ViewCatalog : IPgCatalog, ICatalogHost
 
     public ISchemaRegistry? Schemas => null;
 
-    public Relation? FindRelation(string? schema, string name) =>
-        _all.FindRelation(schema, name) is null ? null : throw ViewSession.Missing($"the system table {name}");
+    public Relation? FindRelation(string? schema, string name)
+    {
+        if (_all.FindRelation(schema, name) is not null)
+        {
+            throw ViewSession.Missing($"the system table {name}");
+        }
+
+        return null;
+    }
 
     public Source? FindSource(string? schema, string name) => _all.FindSource(schema, name);
 
-    public long OidOf(SqlType regType, string name) => regType == PgTypes.RegType ? _all.OidOf(regType, name) : throw ViewSession.Missing("OIDs");
+    public long OidOf(SqlType regType, string name)
+    {
+        if (regType != PgTypes.RegType)
+        {
+            throw ViewSession.Missing("OIDs");
+        }
 
-    public string NameOf(SqlType regType, long oid) => regType == PgTypes.RegType ? _all.NameOf(regType, oid) : throw ViewSession.Missing("OIDs");
+        return _all.OidOf(regType, name);
+    }
+
+    public string NameOf(SqlType regType, long oid)
+    {
+        if (regType != PgTypes.RegType)
+        {
+            throw ViewSession.Missing("OIDs");
+        }
+
+        return _all.NameOf(regType, oid);
+    }
 
     public bool MayRead(string topic) => false;
 

@@ -48,9 +48,11 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     {
         var rest = text.Trim().TrimStart('@').ToLowerInvariant();
         var isAgo = rest.EndsWith(" ago", StringComparison.Ordinal);
-        var (isIso, isTime) = (rest.StartsWith('p'), false);
+        var isIso = rest.StartsWith('p');
+        var isTime = false;
         rest = rest[(isIso ? 1 : 0)..(isAgo ? ^4 : ^0)];
-        var (sum, at) = (new Interval(0, 0, 0), 0);
+        var sum = new Interval(0, 0, 0);
+        var at = 0;
         do
         {
             var part = Part().Match(rest, at);
@@ -61,7 +63,9 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
             }
 
             at += part.Length;
-            var (number, sign, unit) = (Number("number"), part.Groups["sign"].Value == "-" ? -1 : 1, part.Groups["unit"].Value);
+            var number = Number("number");
+            var sign = part.Groups["sign"].Value == "-" ? -1 : 1;
+            var unit = part.Groups["unit"].Value;
             if (part.Groups["second"].Success)
             {
                 // With two parts, a fraction marks minutes and seconds.
@@ -103,8 +107,15 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
 
     public Interval Times(double factor) => Scaled(part => part * factor);
 
-    public Interval DividedBy(double divisor) =>
-        divisor == 0 ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero") : Scaled(part => part / divisor);
+    public Interval DividedBy(double divisor)
+    {
+        if (divisor == 0)
+        {
+            throw SqlError.Of(SqlError.DivisionByZero, "division by zero");
+        }
+
+        return Scaled(part => part / divisor);
+    }
 
     public int CompareTo(object? obj) => Span.CompareTo(((Interval)obj!).Span);
 
@@ -115,7 +126,8 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     /// <summary>As PostgreSQL's interval style <c>postgres</c> writes it.</summary>
     public override string ToString()
     {
-        var (text, isAfterNegative) = (new StringBuilder(), false);
+        var text = new StringBuilder();
+        var isAfterNegative = false;
         foreach (var (count, unit) in new[] { (Months / 12, "year"), (Months % 12, "mon"), (Days, "day") })
         {
             if (count != 0)
@@ -151,7 +163,9 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
 
     private Interval Scaled(Func<double, double> scale)
     {
-        var (months, days, micros) = (scale(Months), scale(Days), scale(Micros));
+        var months = scale(Months);
+        var days = scale(Days);
+        var micros = scale(Micros);
         if (!(Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18))
         {
             throw PgTimes.OutOfRange("interval");

@@ -64,7 +64,8 @@ internal static partial class IntervalTexts
     private static string AsIso(Interval value)
     {
         var parts = FieldsOf(value).Zip("YMDHMS", (count, unit) => count == 0 ? "" : Digits(count) + unit).ToArray();
-        var (date, time) = (string.Concat(parts[..3]), string.Concat(parts[3..]));
+        var date = string.Concat(parts[..3]);
+        var time = string.Concat(parts[3..]);
         return time.Length > 0 ? $"P{date}T{time}" : date.Length > 0 ? $"P{date}" : "PT0S";
     }
 
@@ -87,7 +88,8 @@ internal static partial class IntervalTexts
     private static string AsStandard(Interval value)
     {
         var sizes = Array.ConvertAll(FieldsOf(value), field => Digits(Math.Abs(field)));
-        var (months, time) = ($"{sizes[0]}-{sizes[1]}", PgTimeTexts.OfTime(Math.Abs(Math.Max(value.Micros, -long.MaxValue))));
+        var months = $"{sizes[0]}-{sizes[1]}";
+        var time = PgTimeTexts.OfTime(Math.Abs(Math.Max(value.Micros, -long.MaxValue)));
         time = time[0] == '0' ? time[1..] : time;
         if ((value.Months != 0 && (value.Days != 0 || value.Micros != 0)) || Math.Sign(value.Days) * Math.Sign(value.Micros) < 0)
         {

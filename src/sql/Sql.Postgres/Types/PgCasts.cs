@@ -100,9 +100,15 @@ internal static class PgCasts
     }
 
     /// <summary>Rounds a double to a real.</summary>
-    public static double Real(double number) => float.IsFinite((float)number) || !double.IsFinite(number)
-        ? (float)number
-        : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow");
+    public static double Real(double number)
+    {
+        if (!float.IsFinite((float)number) && double.IsFinite(number))
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "value out of range: overflow");
+        }
+
+        return (float)number;
+    }
 
     private static Func<object, object?> OfNumbers(SqlType from, SqlType to) => to switch
     {
@@ -120,8 +126,15 @@ internal static class PgCasts
     private static object NarrowToInteger(double rounded, SqlType type) =>
         rounded is >= long.MinValue and < long.MaxValue ? Integer((long)rounded, type) : throw OutOfRange(type);
 
-    private static object NarrowToInteger(BigInteger rounded, SqlType type) =>
-        rounded.GetBitLength() < 64 ? Integer((long)rounded, type) : throw OutOfRange(type);
+    private static object NarrowToInteger(BigInteger rounded, SqlType type)
+    {
+        if (rounded.GetBitLength() >= 64)
+        {
+            throw OutOfRange(type);
+        }
+
+        return Integer((long)rounded, type);
+    }
 
     /// <summary>The nearest double. .NET's conversion of a decimal is exact only for few digits, so others are parsed from their text.</summary>
     public static double ToDouble(object value) => value switch

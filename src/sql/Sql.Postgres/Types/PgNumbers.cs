@@ -30,13 +30,15 @@ internal static class PgNumbers
             return product;
         }
 
-        var (first, second) = (Decimals.PartsOf(left), Decimals.PartsOf(right));
+        var first = Decimals.PartsOf(left);
+        var second = Decimals.PartsOf(right);
         return Of(first.Unscaled * second.Unscaled, first.Scale + second.Scale);
     }
 
     public static object Divide(object left, object right)
     {
-        var (dividend, divisor) = (LeadOf(left), LeadOf(right));
+        var dividend = LeadOf(left);
+        var divisor = LeadOf(right);
         var weight = dividend.Weight - divisor.Weight - (dividend.Group <= divisor.Group ? 1 : 0);
         var scale = Math.Min(Math.Max(16 - (4 * weight), Math.Max(ScaleOf(left), ScaleOf(right))), Decimals.MaxDigits);
         return Quotient(left, right, scale, Rounding.HalfAway);
@@ -95,8 +97,11 @@ internal static class PgNumbers
     private static (BigInteger Dividend, BigInteger Divisor) Aligned(object left, object right, out int scale)
     {
         scale = Math.Max(ScaleOf(left), ScaleOf(right));
-        return SignOf(right) == 0
-            ? throw SqlError.Of(SqlError.DivisionByZero, "division by zero")
-            : (Decimals.Unscaled(left, scale), Decimals.Unscaled(right, scale));
+        if (SignOf(right) == 0)
+        {
+            throw SqlError.Of(SqlError.DivisionByZero, "division by zero");
+        }
+
+        return (Decimals.Unscaled(left, scale), Decimals.Unscaled(right, scale));
     }
 }

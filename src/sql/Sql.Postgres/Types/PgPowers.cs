@@ -17,7 +17,8 @@ internal static class PgPowers
     public static object Exp(object value)
     {
         var digits = DigitsOf(Decimals.ToDouble(value) / Math.Log(10));
-        var (scale, places) = (ScaleFor(digits, value), ScaleFor(digits, value) + Math.Max(digits, 0) + Spare);
+        var scale = ScaleFor(digits, value);
+        var places = ScaleFor(digits, value) + Math.Max(digits, 0) + Spare;
         return Rounded(Exp(Decimals.Unscaled(value, places), Decimals.Power(places)), places, scale);
     }
 
@@ -92,7 +93,9 @@ internal static class PgPowers
     private static BigInteger Exp(BigInteger exponent, BigInteger one)
     {
         var halvings = (int)BigInteger.Abs(exponent / one).GetBitLength() + 2;
-        var (small, term, sum) = (exponent >> halvings, one, one);
+        var small = exponent >> halvings;
+        var term = one;
+        var sum = one;
         for (var n = 1; !term.IsZero; n++)
         {
             sum += term = term * small / one / n;
@@ -104,24 +107,28 @@ internal static class PgPowers
     /// <summary>Splits off powers of 2 and 10, so that the series gets a number between 1 and 2.</summary>
     private static BigInteger Ln(object value, int places)
     {
-        var ((unscaled, scale), integer) = (Decimals.PartsOf(value), Decimals.Power(places));
+        var (unscaled, scale) = Decimals.PartsOf(value);
+        var integer = Decimals.Power(places);
         if (unscaled == Decimals.Power(scale))
         {
             return 0;
         }
 
-        var (twos, ofTwo) = ((int)unscaled.GetBitLength() - 1, Series(2 * integer, integer));
+        var twos = (int)unscaled.GetBitLength() - 1;
+        var ofTwo = Series(2 * integer, integer);
         return Series((unscaled * integer) >> twos, integer) + (twos * ofTwo) - (scale * ((3 * ofTwo) + Series(integer * 5 / 4, integer)));
     }
 
     /// <summary>ln x = 2 (z + z³/3 + z⁵/5 + …) with z = (x − 1) / (x + 1).</summary>
     private static BigInteger Series(BigInteger number, BigInteger one)
     {
-        var (term, sum) = ((number - one) * one / (number + one), BigInteger.Zero);
+        var term = (number - one) * one / (number + one);
+        var sum = BigInteger.Zero;
         var square = term * term / one;
         for (var n = 1; !term.IsZero; n += 2)
         {
-            (sum, term) = (sum + (term / n), term * square / one);
+            sum = sum + (term / n);
+            term = term * square / one;
         }
 
         return 2 * sum;

@@ -87,9 +87,15 @@ internal static class PgText
     }
 
     /// <exception cref="SqlException">The bytes are no UTF-8.</exception>
-    public static string OfUtf8(byte[] bytes) => System.Text.Unicode.Utf8.IsValid(bytes)
-        ? Strict.GetString(bytes)
-        : throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+    public static string OfUtf8(byte[] bytes)
+    {
+        if (!System.Text.Unicode.Utf8.IsValid(bytes))
+        {
+            throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
+        }
+
+        return Strict.GetString(bytes);
+    }
 
     /// <summary>The shortest digits that read back as the same number.</summary>
     private static string Format(double value, bool isSingle)
@@ -153,7 +159,12 @@ internal static class PgText
         }
         catch (FormatException)
         {
-            return NotFinite(text) is { } special ? PgNumbers.Of(special, 1) : throw Invalid(text, PgTypes.Numeric);
+            if (NotFinite(text) is not { } special)
+            {
+                throw Invalid(text, PgTypes.Numeric);
+            }
+
+            return PgNumbers.Of(special, 1);
         }
         catch (OverflowException)
         {
@@ -176,7 +187,12 @@ internal static class PgText
             return special;
         }
 
-        var number = double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var read) ? read : throw Invalid(text, type);
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var read))
+        {
+            throw Invalid(text, type);
+        }
+
+        var number = read;
         number = type == PgTypes.Real ? (float)number : number;
         return double.IsFinite(number) && (number != 0 || !text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9'))
             ? number
@@ -188,12 +204,16 @@ internal static class PgText
         if (text.StartsWith(@"\x", StringComparison.Ordinal))
         {
             var digits = string.Concat(text[2..].Split());
-            return digits.Length % 2 == 0 && digits.All(char.IsAsciiHexDigit)
-                ? Convert.FromHexString(digits)
-                : throw SqlError.Of(SqlError.InvalidParameterValue, "invalid hexadecimal data");
+            if (digits.Length % 2 != 0 || !digits.All(char.IsAsciiHexDigit))
+            {
+                throw SqlError.Of(SqlError.InvalidParameterValue, "invalid hexadecimal data");
+            }
+
+            return Convert.FromHexString(digits);
         }
 
-        var (source, bytes) = (Encoding.UTF8.GetBytes(text), new List<byte>());
+        var source = Encoding.UTF8.GetBytes(text);
+        var bytes = new List<byte>();
         for (var i = 0; i < source.Length;)
         {
             var (value, length) = source.AsSpan(i) switch
@@ -216,11 +236,18 @@ internal static class PgText
     {
         Allocations.ReserveItems(text);
         var malformed = SqlError.Of(SqlError.InvalidTextRepresentation, $"malformed array literal: \"{text}\"");
-        var rest = text.AsSpan().Trim() is ['{', .. var inner, '}'] ? inner.TrimStart() : throw malformed;
+        if (text.AsSpan().Trim() is not ['{', .. var inner, '}'])
+        {
+            throw malformed;
+        }
+
+        var rest = inner.TrimStart();
         var items = new List<string?>();
         while (!rest.IsEmpty)
         {
-            var (item, isQuoted, kept) = (new StringBuilder(), rest[0] == '"', 0);
+            var item = new StringBuilder();
+            var isQuoted = rest[0] == '"';
+            var kept = 0;
             var at = isQuoted ? 1 : 0;
             for (; at < rest.Length && rest[at] != (isQuoted ? '"' : ','); at++)
             {

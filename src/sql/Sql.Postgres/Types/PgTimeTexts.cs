@@ -47,7 +47,8 @@ internal static partial class PgTimeTexts
     /// <exception cref="SqlException">The text is no such value.</exception>
     public static object Parse(string text, SqlType type, PgContext context)
     {
-        var (plain, zone) = (text.Trim(), context.Session.Zone);
+        var plain = text.Trim();
+        var zone = context.Session.Zone;
         if (Special(plain.ToLowerInvariant(), type, context) is { } special)
         {
             return special;
@@ -60,7 +61,8 @@ internal static partial class PgTimeTexts
             throw Invalid(text, type);
         }
 
-        var (hour, half) = (Number(parts, "hour"), parts.Groups["half"].Value.ToLowerInvariant());
+        var hour = Number(parts, "hour");
+        var half = parts.Groups["half"].Value.ToLowerInvariant();
         var second = parts.Groups["second"].Success ? double.Parse(parts.Groups["second"].ValueSpan, CultureInfo.InvariantCulture) : 0;
         var hourOfDay = half switch { "" => hour, "p" => (hour % 12) + 12, _ => hour % 12 };
         var time = (hourOfDay * PgTimes.Hour) + (Number(parts, "minute") * PgTimes.Minute) + (long)Math.Round(second * PgTimes.Second);
@@ -84,7 +86,12 @@ internal static partial class PgTimeTexts
             (day, month) = (month, day);
         }
 
-        var days = month < 0 ? throw Invalid(text, type) : PgTimes.DateOf(year, month, day);
+        if (month < 0)
+        {
+            throw Invalid(text, type);
+        }
+
+        var days = PgTimes.DateOf(year, month, day);
         var local = (days * PgTimes.Day) + time;
         if (type != PgTypes.TimestampTz)
         {

@@ -102,7 +102,8 @@ internal static class PgTimes
             var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
             var (year, month, day) = PartsOf(DateOf(local));
             var months = (year * 12L) + month - 1 + interval.Months;
-            var (newYear, newMonth) = ((months - Modulo(months, 12)) / 12, (int)Modulo(months, 12) + 1);
+            var newYear = (months - Modulo(months, 12)) / 12;
+            var newMonth = (int)Modulo(months, 12) + 1;
             local = (Date((long)DateOf(newYear, newMonth, Math.Min(day, DaysIn(newYear, newMonth))) + interval.Days) * Day) + TimeOf(local);
             micros = zone is null ? local : PgZones.ToUtc(local, zone);
         }

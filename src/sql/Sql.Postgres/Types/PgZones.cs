@@ -69,7 +69,8 @@ internal static partial class PgZones
             return local;
         }
 
-        var (before, after) = (OffsetAt(local - PgTimes.Day, zone), OffsetAt(local + PgTimes.Day, zone));
+        var before = OffsetAt(local - PgTimes.Day, zone);
+        var after = OffsetAt(local + PgTimes.Day, zone);
         return local - (before == after || OffsetAt(local - after, zone) == after ? after : before);
     }
 

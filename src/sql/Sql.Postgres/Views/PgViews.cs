@@ -96,7 +96,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     public RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot)
     {
-        var (type, isAverage) = (aggregation.Arguments is [var only] ? only.Type : null, call.Name == "AVG");
+        var type = aggregation.Arguments is [var only] ? only.Type : null;
+        var isAverage = call.Name == "AVG";
         return call.Name switch
         {
             "COUNT" => new RunningCount(),

@@ -43,7 +43,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
     private WindowStep Framed(List<(int Index, Call Call)> calls)
     {
         var compiled = calls.ConvertAll(call => Compile(call.Call));
-        var (preceding, following) = (Any(calls.Select(call => Reach(call.Call, -1))), Any(calls.Select(call => Reach(call.Call, 1))));
+        var preceding = Any(calls.Select(call => Reach(call.Call, -1)));
+        var following = Any(calls.Select(call => Reach(call.Call, 1)));
         var window = new RowWindow<object?[], object?[]>(order, (rows, _) => Evaluate(compiled, rows))
         {
             Preceding = preceding,
@@ -65,7 +66,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         var compiled = totals.ConvertAll(Compile);
         var continues = totals.Zip(compiled, (call, function) => Continuation(call, function.Type)).ToList();
         var columns = new Scope([.. compiled.Select((function, index) => new ScopeColumn(null, $"{index}", function.Type))]);
-        var (results, next) = (new List<Compiled>(), 1);
+        var results = new List<Compiled>();
+        var next = 1;
         foreach (var (_, call) in calls)
         {
             Expression total = new ColumnReference(null, $"{next++}");

@@ -17,7 +17,8 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
             return;
         }
 
-        var (parts, scale) = ((List<object?>)(cell.Value ??= new List<object?>()), PgNumbers.ScaleOf(value));
+        var parts = (List<object?>)(cell.Value ??= new List<object?>());
+        var scale = PgNumbers.ScaleOf(value);
         if (parts.Find(part => (int)((object?[])part!)[Scale]! == scale) is not object?[] same)
         {
             parts.Add(same = [scale, 0L, 0m]);
@@ -75,7 +76,8 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
             var bits = BitConverter.DoubleToInt64Bits(Math.Abs(value));
             var biased = (int)(bits >> FractionBits);
             var digits = (bits & ((1L << FractionBits) - 1)) | (biased == 0 ? 0 : 1L << FractionBits);
-            var (exponent, known) = (Math.Max(biased, 1) - ExponentBias, (int)state[Exponent]!);
+            var exponent = Math.Max(biased, 1) - ExponentBias;
+            var known = (int)state[Exponent]!;
             var lowest = Math.Min(exponent, known);
             var sum = (new BigInteger((byte[])state[Digits]!) << (known - lowest))
                 + (((BigInteger)digits * Math.Sign(value) * count) << (exponent - lowest));

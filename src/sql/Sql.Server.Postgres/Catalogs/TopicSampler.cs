@@ -47,7 +47,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     public async Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(
         IReadOnlyCollection<string> topics, Func<string, bool> mayRead, CancellationToken cancellation)
     {
-        var (guesses, due) = (new Dictionary<string, TopicGuess>(), new Dictionary<string, (Sample Sample, TopicDescription Topic)>());
+        var guesses = new Dictionary<string, TopicGuess>();
+        var due = new Dictionary<string, (Sample Sample, TopicDescription Topic)>();
         if (topics.Count == 0)
         {
             return guesses;
@@ -125,9 +126,12 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     {
         var found = await client.Admin.ListOffsetsAsync(
             partitions.ToDictionary(partition => partition, _ => which), readCommitted: true, cancellation);
-        return found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure
-            ? throw failure
-            : found.Values.ToDictionary(pair => pair.Key, pair => pair.Value.Offset ?? 0);
+        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
+        {
+            throw failure;
+        }
+
+        return found.Values.ToDictionary(pair => pair.Key, pair => pair.Value.Offset ?? 0);
     }
 
     private async Task ReadAsync(

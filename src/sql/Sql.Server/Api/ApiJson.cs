@@ -27,7 +27,8 @@ internal static class ApiJson
     {
         var accept = context.Request.Headers.Accept.ToString();
         var response = context.Response;
-        (response.StatusCode, response.ContentLength) = (status, json.Length);
+        response.StatusCode = status;
+        response.ContentLength = json.Length;
         response.ContentType = accept.Contains("application/json", StringComparison.OrdinalIgnoreCase)
                 && !accept.Contains(MediaType, StringComparison.OrdinalIgnoreCase)
             ? "application/json"

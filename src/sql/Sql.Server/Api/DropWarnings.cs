@@ -33,7 +33,8 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     public void Write(Utf8JsonWriter writer)
     {
         var report = dropped.Report();
-        (_sentTotal, _sentAt) = (report.Total, Stopwatch.GetTimestamp());
+        _sentTotal = report.Total;
+        _sentAt = Stopwatch.GetTimestamp();
         writer.WriteStartObject();
         writer.WriteString("warning", report.ToString());
         writer.WriteNumber(DropJson.Member, report.Total);
@@ -43,7 +44,8 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     /// <summary>Puts the count so far into a header, or into a trailer if the response has begun.</summary>
     public void WriteCount()
     {
-        var (response, total) = (context.Response, dropped.Total);
+        var response = context.Response;
+        var total = dropped.Total;
         if (total > 0 && !response.HasStarted)
         {
             response.Headers[CountHeader] = total.ToString(CultureInfo.InvariantCulture);

@@ -163,7 +163,8 @@ internal static class InsertsEndpoint
                     // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the end of the response.
                     sent.Writer.TryComplete();
                     lines.CancelPendingRead();
-                    (error, hasFailed) = (SqlRoutes.ErrorOf(e), true);
+                    error = SqlRoutes.ErrorOf(e);
+                    hasFailed = true;
                     if (error is null)
                     {
                         throw;
@@ -202,9 +203,12 @@ internal static class InsertsEndpoint
         try
         {
             using var arguments = JsonDocument.Parse(line);
-            return arguments.RootElement.TryGetProperty("target", out var target) && target.ValueKind == JsonValueKind.String
-                ? NameOf(target.GetString()!)
-                : throw new ApiException(ApiException.BadRequest, "No target in arguments");
+            if (!arguments.RootElement.TryGetProperty("target", out var target) || target.ValueKind != JsonValueKind.String)
+            {
+                throw new ApiException(ApiException.BadRequest, "No target in arguments");
+            }
+
+            return NameOf(target.GetString()!);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

@@ -101,7 +101,9 @@ internal static class ServerEndpoints
     /// <summary><c>GET /status/{type}/{entity}/{action}</c></summary>
     public static Task StatusAsync(HttpContext context, SqlNode node)
     {
-        var (type, entity, action) = (context.PathValue("type"), context.PathValue("entity"), context.PathValue("action"));
+        var type = context.PathValue("type");
+        var entity = context.PathValue("entity");
+        var action = context.PathValue("action");
         var outcome = node.Outcomes.GetValueOrDefault($"{type}/{entity}/{action}") ?? node.Outcomes.GetValueOrDefault($"{type}/`{entity}`/{action}")
             ?? throw new ApiException(ApiException.NotFound, "Command not found");
         return RespondAsync(context, writer => StatementsEndpoint.WriteStatus(writer, outcome));

@@ -200,8 +200,14 @@ internal static class StatementsEndpoint
     }
 
     /// <exception cref="SqlException">The statement could not be carried out.</exception>
-    private static byte[] EntityOf(Statement statement, Outcome outcome, IEnumerable<string?> warnings) =>
-        outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : ApiJson.Bytes(writer =>
+    private static byte[] EntityOf(Statement statement, Outcome outcome, IEnumerable<string?> warnings)
+    {
+        if (outcome.Status == Outcome.Error)
+        {
+            throw new SqlException(outcome.Message);
+        }
+
+        return ApiJson.Bytes(writer =>
         {
             writer.WriteStartObject();
             writer.WriteString("@type", "currentStatus");
@@ -222,6 +228,7 @@ internal static class StatementsEndpoint
             writer.WriteEndArray();
             writer.WriteEndObject();
         });
+    }
 
     public static void WriteStatus(Utf8JsonWriter writer, Outcome outcome)
     {

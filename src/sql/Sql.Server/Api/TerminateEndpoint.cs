@@ -24,7 +24,8 @@ internal static class TerminateEndpoint
             throw new ApiException(ApiException.BadRequest, $"Invalid pattern: {e.Message}", e);
         }
 
-        var (catalog, rights) = (node.Engine.Catalog, context.Rights());
+        var catalog = node.Engine.Catalog;
+        var rights = context.Rights();
         bool Deletes(Source source) => !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
         foreach (var source in catalog.Sources.Values.Where(Deletes))
         {

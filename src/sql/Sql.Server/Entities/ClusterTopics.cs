@@ -20,11 +20,15 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         }
 
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
-        return found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } other ? throw other
-            : topics.Where(topic => !found.Errors.ContainsKey(topic))
-                .Distinct()
-                .ToDictionary(
-                    topic => topic, topic => new TopicView(topic, [.. found[topic].Partitions.Select(partition => partition.Replicas.Count)]));
+        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } other)
+        {
+            throw other;
+        }
+
+        return topics.Where(topic => !found.Errors.ContainsKey(topic))
+            .Distinct()
+            .ToDictionary(
+                topic => topic, topic => new TopicView(topic, [.. found[topic].Partitions.Select(partition => partition.Replicas.Count)]));
     }
 
     public async Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation)

@@ -97,10 +97,13 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
             using var request = new HttpRequestMessage(method, new Uri(_address, path)) { Content = body };
             using var response = await _http.SendAsync(request, cancellation);
             var result = await response.Content.ReadAsByteArrayAsync(cancellation);
-            return response.IsSuccessStatusCode
-                ? result
-                : throw new RejectedException(
+            if (!response.IsSuccessStatusCode)
+            {
+                throw new RejectedException(
                     (int)response.StatusCode * 100, MessageOf(result) ?? $"The worker responds with status {(int)response.StatusCode}.");
+            }
+
+            return result;
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {

@@ -31,7 +31,12 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         {
             // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not exist".
             var message = $"Connector {create.Name} already exists";
-            return create.IfNotExists ? new WarningEntity(text, message) : throw new RejectedException(Conflict, message);
+            if (!create.IfNotExists)
+            {
+                throw new RejectedException(Conflict, message);
+            }
+
+            return new WarningEntity(text, message);
         }
 
         config["name"] = create.Name;

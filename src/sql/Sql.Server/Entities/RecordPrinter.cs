@@ -15,8 +15,11 @@ internal sealed class RecordPrinter
     private string? _shownValues;
 
     /// <param name="registry">Null if there is no schema registry.</param>
-    public RecordPrinter(ISchemaRegistry? registry) =>
-        (_keys, _values) = (new Guess(PrintableFormat.OfKeys(registry)), new Guess(PrintableFormat.OfValues(registry)));
+    public RecordPrinter(ISchemaRegistry? registry)
+    {
+        _keys = new Guess(PrintableFormat.OfKeys(registry));
+        _values = new Guess(PrintableFormat.OfValues(registry));
+    }
 
     /// <summary>Lines that name the possible key and value formats, if these have changed since the last call.</summary>
     public IEnumerable<string> NewFormats()

@@ -27,7 +27,8 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
         AdminClient source, string group, Plan query, DateTimeOffset created, CancellationToken cancellation)
     {
         var committed = (await source.ListGroupOffsetsAsync([group], requireStable: true, cancellation))[group];
-        var (offsets, hasRecords) = (new Dictionary<TopicPartition, long>(), false);
+        var offsets = new Dictionary<TopicPartition, long>();
+        var hasRecords = false;
         foreach (var read in query.Sources.DistinctBy(input => input.Topic))
         {
             IReadOnlyDictionary<int, FoundOffset>? begins = null;

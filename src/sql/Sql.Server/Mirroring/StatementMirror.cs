@@ -212,7 +212,8 @@ public sealed class StatementMirror(
     private async Task<StatementNote?> HandOverAsync(
         Plan query, Plan? original, IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
-        var (id, resume) = (query.Id, $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`;");
+        var id = query.Id;
+        var resume = $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`;";
         if (query.Sources.Append(query.Sink).FirstOrDefault(used => !topics.ContainsKey(used.Topic)) is { } unknown)
         {
             return new(id, $"The query stays paused: the mirror has not got the topic {unknown.Topic}.");

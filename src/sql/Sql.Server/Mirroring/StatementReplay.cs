@@ -61,7 +61,8 @@ internal sealed class StatementReplay(
         {
             foreach (var record in await consumer.PollAsync(cancellation))
             {
-                if (CommandRecord.OriginOf(record) is var origin && (origin is null || !Origins.Contains(origin)))
+                var origin = CommandRecord.OriginOf(record);
+                if ((origin is null || !Origins.Contains(origin)))
                 {
                     replayed(Apply(record, origin));
                     Origins.UnionWith(origin is null ? [] : [origin]);

@@ -166,7 +166,8 @@ internal sealed class FollowedTable : IAsyncDisposable
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            (_looking, _waiting) = (_waiting!, null);
+            _looking = _waiting!;
+            _waiting = null;
         }
 
         await follower.ConfirmAsync(_stopping.Token);

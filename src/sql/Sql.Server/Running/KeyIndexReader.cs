@@ -85,7 +85,8 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
 
         // Compaction may remove an older record as soon as a newer one is stable. So a result counts only if the stable end has not moved.
         var partition = new TopicPartition(topic, latest.Partition);
-        var (found, searchedEnd) = (default(StoredRecord), -1L);
+        var found = default(StoredRecord);
+        var searchedEnd = -1L;
         while (true)
         {
             var end = (await StableEndsAsync([partition], cancellation))[partition].Offset ?? 0;

@@ -178,7 +178,8 @@ internal sealed partial class PersistentQuery(
     private void Fail(Exception error, TimeSpan pause)
     {
         var reason = error is StreamsException { IsCausedByRecord: true } ? $"{error.Message} {Fix}" : error.Message;
-        (LastError, HasFailed) = ((DateTimeOffset.UtcNow, reason), true);
+        LastError = (DateTimeOffset.UtcNow, reason);
+        HasFailed = true;
         changed();
         Failed(_logger, plan.Id, pause, reason);
         processingLog?.Failed(plan, address, error);

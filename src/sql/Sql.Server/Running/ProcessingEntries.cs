@@ -26,7 +26,8 @@ internal static class ProcessingEntries
 
     public static byte[] Unreadable(string query, FailedRecord failed, bool hasRows)
     {
-        var (record, target) = (failed.Record, failed.IsOfKey ? "key" : "value");
+        var record = failed.Record;
+        var target = failed.IsOfKey ? "key" : "value";
         var bytes = failed.IsOfKey ? record.Key : record.Value;
         return Entry(query, 0, new JsonObject
         {

@@ -73,7 +73,8 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     private void Lose(string reason)
     {
         // Ever more seldom, because each bad record would otherwise fill the node's log instead.
-        if (Interlocked.Increment(ref _lost) is var lost && long.IsPow2(lost))
+        var lost = Interlocked.Increment(ref _lost);
+        if (long.IsPow2(lost))
         {
             Lost(logger, options.Topic, lost, reason);
         }

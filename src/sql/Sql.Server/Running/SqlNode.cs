@@ -71,7 +71,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         ILoggerFactory logs)
     {
         _schemasOf = schemasOf;
-        (_client, _options, _logger) = (client, options, logs.CreateLogger("Milena.Sql"));
+        _client = client;
+        _options = options;
+        _logger = logs.CreateLogger("Milena.Sql");
         var following = new FollowOptions<string>(options.CommandTopic, Apply)
         {
             Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _next), options.CommandTopic, pause, error.Message),
@@ -460,7 +462,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         lock (_carrying)
         {
             // A mirror writes a statement twice if its work moves to another node at that moment.
-            if (CommandRecord.OriginOf(record) is var origin && (origin is null || !_mirrored.Contains(origin)))
+            var origin = CommandRecord.OriginOf(record);
+            if ((origin is null || !_mirrored.Contains(origin)))
             {
                 var outcome = ApplyRecord(record);
                 _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
@@ -527,7 +530,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <exception cref="Exception">The error is local to this node. Nothing was changed.</exception>
     private Outcome ApplyRecord(ConsumedRecord<string, byte[]> record)
     {
-        var (id, before) = (record.Key?.Trim('"') ?? "", Engine.Catalog);
+        var id = record.Key?.Trim('"') ?? "";
+        var before = Engine.Catalog;
         try
         {
             var (_, statement, change) = CommandRecord.Read(record, Engine);

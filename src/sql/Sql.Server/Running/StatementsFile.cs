@@ -24,7 +24,8 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     public async Task RunAsync(CancellationToken cancellation)
     {
         var file = await ReadAsync(cancellation);
-        var (number, end) = (0, 0);
+        var number = 0;
+        var end = 0;
         foreach (var text in StatementTexts.Split(file))
         {
             var start = file.IndexOf(text, end, StringComparison.Ordinal);

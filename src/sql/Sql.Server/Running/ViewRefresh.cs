@@ -77,6 +77,11 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
         var plan = engine.FindView(name);
         var state = plan.IsPaused ? "is paused" : host.Queries.GetValueOrDefault(plan.Id) is { HasFailed: true } ? "has failed" : null;
         var subject = name == asked ? $"The query {plan.Id}" : $"The query of a view that {asked} reads";
-        return state is null ? plan : throw new SqlException($"{subject} {state}. SHOW QUERIES EXTENDED has the details.");
+        if (state is not null)
+        {
+            throw new SqlException($"{subject} {state}. SHOW QUERIES EXTENDED has the details.");
+        }
+
+        return plan;
     }
 }

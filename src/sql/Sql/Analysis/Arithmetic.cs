@@ -59,7 +59,8 @@ internal static class Arithmetic
             return left == SqlType.Bigint || right == SqlType.Bigint ? SqlType.Bigint : SqlType.Integer;
         }
 
-        var (x, y) = (Casts.AsDecimal(left), Casts.AsDecimal(right));
+        var x = Casts.AsDecimal(left);
+        var y = Casts.AsDecimal(right);
         var scale = sign switch
         {
             "*" => x.Scale + y.Scale,

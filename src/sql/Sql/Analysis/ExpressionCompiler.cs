@@ -57,9 +57,12 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     private Compiled Boolean(Expression expression, string place)
     {
         var compiled = Compile(expression);
-        return compiled.Type == SqlType.Boolean
-            ? compiled
-            : throw new SqlException($"{place} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
+        if (compiled.Type != SqlType.Boolean)
+        {
+            throw new SqlException($"{place} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
+        }
+
+        return compiled;
     }
 
     private static SqlType? TypeOf(object? literal) => literal switch
@@ -102,9 +105,12 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     {
         var fields = value.Type as StructType ?? throw new SqlException($"Only a STRUCT has fields, and the value before -> is {value.Type}.");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
-        return index < 0
-            ? throw new SqlException($"There is no field '{name}' in {fields}.")
-            : new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
+        if (index < 0)
+        {
+            throw new SqlException($"There is no field '{name}' in {fields}.");
+        }
+
+        return new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
     }
 
     private static Compiled Subscript(Compiled value, Compiled index)
@@ -145,7 +151,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private Compiled Logic(Binary both)
     {
-        var (left, right) = (Boolean(both.Left, both.Operator), Boolean(both.Right, both.Operator));
+        var left = Boolean(both.Left, both.Operator);
+        var right = Boolean(both.Right, both.Operator);
         return both.Operator == "AND"
             ? new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true && right.Evaluate(row) is true)
             : new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true || right.Evaluate(row) is true);

@@ -39,7 +39,12 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
             case (Literal { Value: string text }, { IsNumber: true }):
                 return Casts.Common(type, TypeOf(NumberIn(text) ?? throw Wrong(text, type)));
             case (Literal { Value: string text }, _) when type == SqlType.Boolean:
-                return Casts.IsBoolean(text.Trim()) ? type : throw Wrong(text, type);
+                if (!Casts.IsBoolean(text.Trim()))
+                {
+                    throw Wrong(text, type);
+                }
+
+                return type;
             case (Literal { Value: string }, _) when type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp:
             case (Literal, _) when type == SqlType.String:
                 return type;

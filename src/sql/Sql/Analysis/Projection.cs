@@ -59,7 +59,12 @@ internal static class Projection
         }
 
         var twice = results.GroupBy(item => item.Name).FirstOrDefault(group => group.Count() > 1);
-        return twice is null ? results : throw new SqlException($"Two columns are named `{twice.Key}`. Use an alias for one of them.");
+        if (twice is not null)
+        {
+            throw new SqlException($"Two columns are named `{twice.Key}`. Use an alias for one of them.");
+        }
+
+        return results;
     }
 
     /// <summary>Makes up a name for a column that has none.</summary>

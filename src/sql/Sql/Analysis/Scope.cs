@@ -26,7 +26,12 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
     public int Find(ColumnReference reference)
     {
         var found = Enumerable.Range(0, Columns.Count).Where(index => Columns[index].IsNamedBy(reference)).ToList();
-        return found.Count == 1 ? found[0] : throw Unresolved(reference);
+        if (found.Count != 1)
+        {
+            throw Unresolved(reference);
+        }
+
+        return found[0];
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>

@@ -67,8 +67,11 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     {
         ExpressionCompiler.CheckNames(fields);
         // Its value would be lost, and the field that was meant would be null.
-        return !isCast && fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name)).FirstOrDefault() is { } unknown
-            ? throw new SqlException($"There is no field '{unknown}' in {type}.")
-            : type.Fields.Select(field => Typed(FieldOf(fields, field.Name), field.Type));
+        if (!isCast && fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new SqlException($"There is no field '{unknown}' in {type}.");
+        }
+
+        return type.Fields.Select(field => Typed(FieldOf(fields, field.Name), field.Type));
     }
 }

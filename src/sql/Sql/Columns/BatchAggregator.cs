@@ -47,7 +47,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         var boxed = new List<(int Call, ColumnVector Values)>();
         for (var call = 0; call < calls.Length; call++)
         {
-            var (pending, argument) = (_pending[call], arguments[call]);
+            var pending = _pending[call];
+            var argument = arguments[call];
             if (pending.Layout != argument.Layout)
             {
                 Flush(call);
@@ -84,7 +85,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static ColumnVector OnlyNew(ColumnVector values, long[] groups, KeyTable seen, ColumnBatch batch)
     {
-        var (ids, next) = (batch.Rent(), seen.Count);
+        var ids = batch.Rent();
+        var next = seen.Count;
         groups.AsSpan(0, batch.Count).CopyTo(ids);
         seen.Add(values, batch, ids);
         for (var row = 0; row < batch.Count; row++)
@@ -142,7 +144,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         var pending = _pending[call];
         foreach (var group in pending.Changed)
         {
-            var (total, state) = (pending.Totals[group], _states[group][call]);
+            var total = pending.Totals[group];
+            var state = _states[group][call];
             pending.Totals[group] = default;
             if (calls[call].Reduction is Reduction.Min or Reduction.Max)
             {

@@ -57,7 +57,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         var layouts = Array.ConvertAll(types, type => Layout.Of(type, dialect));
         _builders = [.. layouts.Select((layout, slot) => slots.Contains(slot) || slot == timeSlot ? new ColumnBuilder(layout, capacity) : null)];
         _boxed = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
-        (_time, _partition, _offset) = (_builders[^3], _builders[^2], _builders[^1]);
+        _time = _builders[^3];
+        _partition = _builders[^2];
+        _offset = _builders[^1];
         _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
 
         var ofValues = _builders[source.Keys.Count..^3];
@@ -79,7 +81,11 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
     public static int TimeSlotOf(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
 
-    public void Begin(OffsetSpan span) => (_span, _nextOffset) = (span, span.FromOffset);
+    public void Begin(OffsetSpan span)
+    {
+        _span = span;
+        _nextOffset = span.FromOffset;
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Decode(in StoredBatch batch, ref int position)
@@ -131,7 +137,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         var columns = Array.ConvertAll(_builders, builder => builder?.Take(_count));
         var chunk = new Chunk(_span.Partition, _span.FromOffset, _count, columns, [.. _irregular]);
         _irregular.Clear();
-        (_count, _irregularBytes, IsFull) = (0, 0, false);
+        _count = 0;
+        _irregularBytes = 0;
+        IsFull = false;
         return chunk;
     }
 

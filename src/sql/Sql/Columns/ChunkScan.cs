@@ -27,7 +27,9 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
         var decoder = ofColumns ?? (IChunkDecoder)new RecordCounter();
         foreach (var span in spans)
         {
-            var (batch, position, cursorOffset) = (default(StoredBatch), 0, -1L);
+            var batch = default(StoredBatch);
+            var position = 0;
+            var cursorOffset = -1L;
             for (var from = span.FromOffset; from < span.EndOffset;)
             {
                 cancellation.ThrowIfCancellationRequested();
@@ -43,7 +45,8 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
                 if (cursorOffset != from)
                 {
                     cursor.Seek(span.Partition, from);
-                    (batch, position) = (default, 0);
+                    batch = default;
+                    position = 0;
                 }
 
                 decoder.Begin(new OffsetSpan(span.Partition, from, end));
@@ -57,7 +60,8 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
                     }
                     else
                     {
-                        (batch, position) = (await cursor.NextAsync(cancellation), 0);
+                        batch = await cursor.NextAsync(cancellation);
+                        position = 0;
                     }
                 }
 

@@ -84,7 +84,11 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
         Used = index >= 0 ? used + 1 : used;
     }
 
-    public void Reset() => (Used, _valueBytes) = (0, 0);
+    public void Reset()
+    {
+        Used = 0;
+        _valueBytes = 0;
+    }
 
     public void Dispose()
     {

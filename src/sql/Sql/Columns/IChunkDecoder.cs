@@ -29,11 +29,17 @@ internal sealed class RecordCounter : IChunkDecoder
 
     public bool IsFull => false;
 
-    public void Begin(OffsetSpan span) => (_span, _nextOffset, _count) = (span, span.FromOffset, 0);
+    public void Begin(OffsetSpan span)
+    {
+        _span = span;
+        _nextOffset = span.FromOffset;
+        _count = 0;
+    }
 
     public bool Decode(in StoredBatch batch, ref int position)
     {
-        var (header, records) = (batch.Header, batch.Records);
+        var header = batch.Header;
+        var records = batch.Records;
         if (!records.IsEmpty && header.BaseOffset >= _nextOffset && header.NextOffset <= _span.EndOffset)
         {
             _count += header.RecordCount;

@@ -39,7 +39,9 @@ internal sealed class JoinTable
     public static async Task<List<Piece>> CollectAsync(IAsyncEnumerable<Batch> batches, Run.Holding held, Run run)
     {
         using var scratch = new Scratch(run.Memory);
-        var (pieces, rows, bytes) = (new List<Piece>(), new List<object?[]>(), 0L);
+        var pieces = new List<Piece>();
+        var rows = new List<object?[]>();
+        var bytes = 0L;
         await foreach (var batch in batches)
         {
             if (batch is ColumnBatch columns)
@@ -116,7 +118,8 @@ internal sealed class JoinTable
         {
             scratch.Reset();
             var capacity = Math.Max(batch.Count, Math.Min(_count, ColumnBatch.MaxCount));
-            var (streamedRows, heldRows) = (scratch.Rent(capacity), scratch.Rent(capacity));
+            var streamedRows = scratch.Rent(capacity);
+            var heldRows = scratch.Rent(capacity);
             var count = Pair(partners.AsSpan(0, batch.Count), ref row, keepsAll, streamedRows.AsSpan(0, capacity), heldRows);
             if (count > 0)
             {
@@ -163,7 +166,9 @@ internal sealed class JoinTable
             return column;
         }
 
-        var (codes, places, used) = (batch.Rent(), batch.Scratch.Rent(all.Length), new List<object>());
+        var codes = batch.Rent();
+        var places = batch.Scratch.Rent(all.Length);
+        var used = new List<object>();
         places.AsSpan(0, all.Length).Fill(-1);
         for (var row = 0; row < batch.Count; row++)
         {
@@ -254,8 +259,10 @@ internal sealed class JoinTable
 
         var layout = layouts is [var only] ? only : default;
         held.Grow((layouts.Count == 1 ? sizeof(long) : Sizes.Entry) * (long)_count);
-        var (codes, start) = (new long[_count], 0);
-        var (dictionary, texts) = (new List<object>(), new Dictionary<string, int>());
+        var codes = new long[_count];
+        var start = 0;
+        var dictionary = new List<object>();
+        var texts = new Dictionary<string, int>();
         foreach (var piece in pieces)
         {
             scratch.Reset();

@@ -224,7 +224,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
         var others = NonDigits(ref first, at);
         var digits = BitOperations.TrailingZeroCount(others);
-        var (length, places) = (digits, 0);
+        var length = digits;
+        var places = 0;
         if (ByteAt(ref first, at + digits) == '.')
         {
             length = BitOperations.TrailingZeroCount(others & (others - 1));
@@ -260,7 +261,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var at = start + (bytes[start] == '-' ? 1 : 0);
         var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
-        var (end, places) = (at + digits, 0);
+        var end = at + digits;
+        var places = 0;
         if (bytes[end] == '.')
         {
             places = BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1));

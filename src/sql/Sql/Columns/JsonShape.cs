@@ -92,7 +92,9 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             return null;
         }
 
-        var (steps, found, end) = (new List<JsonStep>(), new HashSet<int>(), 0);
+        var steps = new List<JsonStep>();
+        var found = new HashSet<int>();
+        var end = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var column = reader.ValueIsEscaped ? -1 : FindColumn(reader.GetString()!, columns);

@@ -44,7 +44,8 @@ internal static class Kernels
         }
 
         var layout = new Layout(kind, first.Layout.Scale + (sign == '*' ? second.Layout.Scale : 0));
-        var (firstSize, secondSize) = ((Int128)Magnitude(first, batch), (Int128)Magnitude(second, batch));
+        var firstSize = (Int128)Magnitude(first, batch);
+        var secondSize = (Int128)Magnitude(second, batch);
         var result = sign switch
         {
             '+' when firstSize + secondSize <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
@@ -69,7 +70,8 @@ internal static class Kernels
         var codes = batch.Rent();
         for (var row = 0; row < batch.Count; row++)
         {
-            var (x, y) = (BitConverter.Int64BitsToDouble(left.Codes[row]), BitConverter.Int64BitsToDouble(right.Codes[row]));
+            var x = BitConverter.Int64BitsToDouble(left.Codes[row]);
+            var y = BitConverter.Int64BitsToDouble(right.Codes[row]);
             var isNull = left.Codes[row] == Layout.Null || right.Codes[row] == Layout.Null;
             codes[row] = isNull ? Layout.Null : Layout.CodeOf(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, _ => x / y });
             if (codes[row] == Layout.Null && !isNull)
@@ -128,7 +130,8 @@ internal static class Kernels
     public static (long Min, long Max) Range(ReadOnlySpan<long> codes)
     {
         // Less one, null wraps around to the largest number.
-        var (lows, highs) = (new Lanes(long.MaxValue), Nulls);
+        var lows = new Lanes(long.MaxValue);
+        var highs = Nulls;
         var whole = MemoryMarshal.Cast<long, Lanes>(codes);
         foreach (var lanes in whole)
         {
@@ -136,7 +139,8 @@ internal static class Kernels
             highs = Vector.Max(highs, lanes);
         }
 
-        var (low, high) = (long.MaxValue, Layout.Null);
+        var low = long.MaxValue;
+        var high = Layout.Null;
         for (var lane = 0; lane < Lanes.Count; lane++)
         {
             low = Math.Min(low, lows[lane]);
@@ -152,8 +156,11 @@ internal static class Kernels
         return (low == long.MaxValue ? low : low + 1, high);
     }
 
-    private static long Magnitude(ColumnVector values, ColumnBatch batch) =>
-        Range(values.Codes.AsSpan(0, batch.Count)) is var (min, max) && min <= max ? Math.Max(-min, max) : 0;
+    private static long Magnitude(ColumnVector values, ColumnBatch batch)
+    {
+        var (min, max) = Range(values.Codes.AsSpan(0, batch.Count));
+        return min <= max ? Math.Max(-min, max) : 0;
+    }
 
     /// <summary>Gives two columns codes of the same meaning.</summary>
     private static (ColumnVector, ColumnVector)? Align(ColumnVector left, ColumnVector right, ColumnBatch batch)
@@ -186,7 +193,8 @@ internal static class Kernels
         var codes = batch.Rent();
         for (var row = 0; row < batch.Count; row++)
         {
-            var (x, y) = (left.Codes[row], right.Codes[row]);
+            var x = left.Codes[row];
+            var y = right.Codes[row];
             codes[row] = x == Layout.Null || y == Layout.Null ? Layout.Null : sign == '/' ? x / y : x % y;
         }
 

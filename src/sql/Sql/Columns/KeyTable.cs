@@ -103,7 +103,8 @@ internal sealed class KeyTable(Run.Holding held)
             return values.Codes;
         }
 
-        var (codes, known) = (batch.Rent(), batch.Scratch.Rent(dictionary.Length));
+        var codes = batch.Rent();
+        var known = batch.Scratch.Rent(dictionary.Length);
         known.AsSpan(0, dictionary.Length).Fill(Unknown);
         for (var row = 0; row < batch.Count; row++)
         {

@@ -142,7 +142,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     /// <returns>Null unless the dialect's casts of the operands are those that the kernels make.</returns>
     private (VectorFunction, VectorFunction)? Operands(Binary binary, bool isComparison)
     {
-        var (left, right) = (_compiler.Compile(binary.Left), _compiler.Compile(binary.Right));
+        var left = _compiler.Compile(binary.Left);
+        var right = _compiler.Compile(binary.Right);
         if (!isComparison && Array.Exists([left, right], operand => !operand.IsUntyped && operand.Type is not { IsNumber: true }))
         {
             return null;

@@ -32,7 +32,8 @@ internal sealed record Catalog
     /// <returns>Null if there is no loop.</returns>
     public IReadOnlyList<string>? FindLoop(string sink, IReadOnlyCollection<string> sources)
     {
-        var (cameFrom, left) = (new Dictionary<string, string?> { [sink] = null }, new Queue<string>([sink]));
+        var cameFrom = new Dictionary<string, string?> { [sink] = null };
+        var left = new Queue<string>([sink]);
         while (left.TryDequeue(out var name))
         {
             if (sources.Contains(name))
@@ -83,10 +84,13 @@ internal sealed record Catalog
             return true;
         }
 
-        return ifNotExists
-            ? false
-            : throw new SqlException(
+        if (!ifNotExists)
+        {
+            throw new SqlException(
                 $"The name '{name}' is taken: a {existing.Kind} already exists under it. Drop that, or choose another name.");
+        }
+
+        return false;
     }
 
     public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };

@@ -39,8 +39,15 @@ internal sealed class Engine(
 
     /// <summary>Serves a pull query. Later statements do not change the result.</summary>
     /// <exception cref="SqlException">The text is not a single pull query, or its source cannot be queried.</exception>
-    public PullQueryResult Ask(string text, ITopicReader topics) =>
-        Parse(text) is [Select select] ? Ask(select, topics) : throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
+    public PullQueryResult Ask(string text, ITopicReader topics)
+    {
+        if (Parse(text) is not [Select select])
+        {
+            throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
+        }
+
+        return Ask(select, topics);
+    }
 
     /// <param name="settings">The settings for this query; null for <see cref="Settings"/>.</param>
     /// <param name="check">Called for each stream and table that the query reads, and throws to deny access; null to allow all.</param>
@@ -211,8 +218,8 @@ internal sealed class Engine(
     {
         var inserts = Queries.Where(query => !query.CreatesSink).ToList();
         string IdsOf(Func<Plan, bool> uses) => string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
-        var (readers, writers) =
-            (IdsOf(query => query.Sources.Any(source => source.Name == drop.Name)), IdsOf(query => query.Sink.Name == drop.Name));
+        var readers = IdsOf(query => query.Sources.Any(source => source.Name == drop.Name));
+        var writers = IdsOf(query => query.Sink.Name == drop.Name);
         if (readers.Length + writers.Length > 0)
         {
             throw new SqlException(
@@ -228,10 +235,13 @@ internal sealed class Engine(
         var others = string.Join(
             ", ",
             Sources.Where(source => source.Topic == topic && source.Name != drop.Name).Select(source => source.Name).Order(StringComparer.Ordinal));
-        return drop.DeletesTopic && others.Length > 0
-            ? throw new SqlException(
-                $"The topic {topic} cannot be deleted while it also holds {others}. Drop those first, or leave out DELETE TOPIC.")
-            : drop;
+        if (drop.DeletesTopic && others.Length > 0)
+        {
+            throw new SqlException(
+                $"The topic {topic} cannot be deleted while it also holds {others}. Drop those first, or leave out DELETE TOPIC.");
+        }
+
+        return drop;
     }
 
     /// <exception cref="SqlException">The statement is for another kind of source.</exception>

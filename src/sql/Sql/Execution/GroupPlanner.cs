@@ -28,7 +28,10 @@ internal sealed class GroupPlanner
     public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
         _rows = firstSource is null ? input.Rows : new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
-        (_functions, _input, _query, _items) = (functions, input, query, items);
+        _functions = functions;
+        _input = input;
+        _query = query;
+        _items = items;
         CheckBounds();
         if (query.GroupBy.SelectMany(group => group.All).OfType<Call>().FirstOrDefault(call => functions.HasAggregate(call.Name)) is { } grouped)
         {
@@ -138,9 +141,12 @@ internal sealed class GroupPlanner
             throw ResultKeys.Missing([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
         }
 
-        return found.Find(items => items.Count > 1) is { } several
-            ? throw ResultKeys.Twice($"more than once: {string.Join(" and ", several.Select(item => $"`{item.Name}`"))}")
-            : found.ConvertAll(items => items[0]);
+        if (found.Find(items => items.Count > 1) is { } several)
+        {
+            throw ResultKeys.Twice($"more than once: {string.Join(" and ", several.Select(item => $"`{item.Name}`"))}");
+        }
+
+        return found.ConvertAll(items => items[0]);
     }
 
     private KTable<SqlKey, object?[]> OfTable(StreamsBuilder builder, Compiled? where)

@@ -45,7 +45,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
     private void CheckKinds()
     {
-        var (isLeftTable, isRightTable) = (left.Input.IsTable, right.Input.IsTable);
+        var isLeftTable = left.Input.IsTable;
+        var isRightTable = right.Input.IsTable;
         if (isLeftTable && !isRightTable)
         {
             throw new SqlException($"A table cannot be on the left of a stream ({Names}). Put the stream first.");
@@ -74,7 +75,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
     /// <summary>Windowed keys can be joined only with windowed keys, and windowed records cannot be repartitioned.</summary>
     private void CheckWindows(JoinPartitioning partitioning)
     {
-        var (first, second) = (left.Input.Window, right.Input.Window);
+        var first = left.Input.Window;
+        var second = right.Input.Window;
         if (first is null != second is null)
         {
             static string TextOf(WindowClause? window) => window?.Kind ?? "not";

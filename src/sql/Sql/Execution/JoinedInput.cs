@@ -31,7 +31,10 @@ internal sealed class JoinedInput : Input
     /// <exception cref="SqlException">The join is not supported.</exception>
     public JoinedInput(Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
     {
-        (_left, _right, _clause, _name) = (left, right, clause, $"{prefix}Join");
+        _left = left;
+        _right = right;
+        _clause = clause;
+        _name = $"{prefix}Join";
         if (left.Sources.Any(source => source.Name == right.Source.Name))
         {
             throw new SqlException($"'{right.Source.Name}' is on both sides of the join. Copy it with CREATE … AS SELECT, and join the copy.");
@@ -140,7 +143,8 @@ internal sealed class JoinedInput : Input
         if (IsForeign)
         {
             // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
-            var (referring, referred) = (_left.Table(builder), _rightSide.Table(builder, _partitioning));
+            var referring = _left.Table(builder);
+            var referred = _rightSide.Table(builder, _partitioning);
             var on = _leftSide.On;
             SqlKey? KeyOf(SqlKey key, object?[] row)
             {
@@ -159,7 +163,8 @@ internal sealed class JoinedInput : Input
                 : referring.Join(referred, KeyOf, Merge, store, _name);
         }
 
-        var (left, right) = (_leftSide.Table(builder, _partitioning), _rightSide.Table(builder, _partitioning));
+        var left = _leftSide.Table(builder, _partitioning);
+        var right = _rightSide.Table(builder, _partitioning);
 
         var joined = _clause.Kind switch
         {

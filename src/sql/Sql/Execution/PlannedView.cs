@@ -30,7 +30,12 @@ internal sealed record SavedView(
 /// <summary>A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.</summary>
 internal sealed class PlannedView
 {
-    private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect) => (Query, Plan, Dialect) = (query, plan, dialect);
+    private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect)
+    {
+        Query = query;
+        Plan = plan;
+        Dialect = dialect;
+    }
 
     public QueryExpression Query { get; }
 

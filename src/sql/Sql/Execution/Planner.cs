@@ -37,7 +37,8 @@ internal sealed class Planner(
         var items = Projection.Of(
             query.Items, input.Scope, query.Items.Any(item => item is { IsAll: true, Value: null }) ? all : input.Selectable, functions);
         items = Fit(newKey?.Resolve(items) ?? items, into);
-        var (names, keys) = (items.ConvertAll(item => item.Name), new List<int?>());
+        var names = items.ConvertAll(item => item.Name);
+        var keys = new List<int?>();
         if (isForReader)
         {
             (items, keys) = WithKey(
@@ -52,9 +53,12 @@ internal sealed class Planner(
         var planned = query.GroupBy.Count > 0 ? new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where)
             : input.IsTable ? PlanTable(input, items, where)
             : PlanStream(input, newKey, items, where, QueryRules.ColumnsOf(query, items));
-        return planned.Values.Count > 0
-            ? planned with { Names = names, KeyOfValue = keys }
-            : throw new SqlException("The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
+        if (planned.Values.Count <= 0)
+        {
+            throw new SqlException("The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
+        }
+
+        return planned with { Names = names, KeyOfValue = keys };
     }
 
     /// <summary>Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.</summary>
@@ -142,7 +146,8 @@ internal sealed class Planner(
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
         var (keys, values) = ResultKeys.Divide(
             tableCalls.Items, newKey?.Wanted ?? input.Keys, input, newKey is null ? input.KeyRole : "partitioning expression");
-        var (keyColumns, valueColumns) = (Columns(keys, compiler), Columns(values, compiler));
+        var keyColumns = Columns(keys, compiler);
+        var valueColumns = Columns(values, compiler);
         var builder = new StreamsBuilder();
         var rows = input.Stream(builder, read);
         var filtered = tableCalls.Expand(where is null ? rows : rows.Filter((_, row) => Holds(where, row)));
@@ -164,7 +169,8 @@ internal sealed class Planner(
     {
         var compiler = new ExpressionCompiler(input.Scope, functions);
         var (keys, values) = ResultKeys.Divide(items, input.Keys, input, input.KeyRole);
-        var (keyColumns, valueColumns) = (Columns(keys, compiler), Columns(values, compiler));
+        var keyColumns = Columns(keys, compiler);
+        var valueColumns = Columns(values, compiler);
         var compiledValues = valueColumns.ConvertAll(column => column.Value);
         var builder = new StreamsBuilder();
         var table = input.Table(builder);

@@ -53,7 +53,8 @@ internal static class ResultKeys
 
     private static SqlException Missing(IReadOnlyList<string> names, string what, string conjunction)
     {
-        var (isAll, plural) = (conjunction == "and", names.Count > 1 ? "s" : "");
+        var isAll = conjunction == "and";
+        var plural = names.Count > 1 ? "s" : "";
         var list = names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}" : names[0];
         return new SqlException(
             $"The result needs its key{(isAll ? plural : "")}, so SELECT has to name the {what}{plural} {list}, as in SELECT "

@@ -28,12 +28,16 @@ internal sealed class SourceInput : Input
     /// <param name="tellsOfRecords">Whether the query needs the pseudocolumns; otherwise they are null.</param>
     public SourceInput(Source source, string alias, string? name = null, bool requiresTimes = false, bool tellsOfRecords = true)
     {
-        (Source, Alias, _name, _requiresTimes, _tellsOfRecords) = (source, alias, name, requiresTimes, tellsOfRecords);
+        Source = source;
+        Alias = alias;
+        _name = name;
+        _requiresTimes = requiresTimes;
+        _tellsOfRecords = tellsOfRecords;
         List<ScopeColumn> Columns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
-        var (keys, values) = (Columns(source.Keys), Columns(source.Values.Concat(source.Headers.Select(header => header.Column))));
-        var (record, bounds) = (
-            OfEachRecord.Select(column => column with { Source = alias }),
-            source.Window is null ? [] : Bounds.Select(column => column with { Source = alias }));
+        var keys = Columns(source.Keys);
+        var values = Columns(source.Values.Concat(source.Headers.Select(header => header.Column)));
+        var record = OfEachRecord.Select(column => column with { Source = alias });
+        var bounds = source.Window is null ? [] : Bounds.Select(column => column with { Source = alias });
         Selectable = [.. keys, .. bounds, .. values];
         SelectableWithoutKey = [.. values, .. record, .. keys, .. bounds];
         Scope = new Scope([.. keys, .. values, .. record, .. bounds]);

@@ -91,9 +91,12 @@ internal sealed class SourceProperties
 
             if (kind == "SESSION")
             {
-                return Text("WINDOW_SIZE") is not null
-                    ? throw new SqlException("A session has no fixed length. Remove WINDOW_SIZE.")
-                    : new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
+                if (Text("WINDOW_SIZE") is not null)
+                {
+                    throw new SqlException("A session has no fixed length. Remove WINDOW_SIZE.");
+                }
+
+                return new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
             }
 
             var parts = (Text("WINDOW_SIZE")
@@ -111,9 +114,12 @@ internal sealed class SourceProperties
                     _ => TimeSpan.Zero,
                 }
                 : TimeSpan.Zero;
-            return size > TimeSpan.Zero
-                ? new WindowClause(kind, size, size, null, null)
-                : throw new SqlException("WINDOW_SIZE takes a duration such as '10 SECONDS'.");
+            if (size <= TimeSpan.Zero)
+            {
+                throw new SqlException("WINDOW_SIZE takes a duration such as '10 SECONDS'.");
+            }
+
+            return new WindowClause(kind, size, size, null, null);
         }
     }
 

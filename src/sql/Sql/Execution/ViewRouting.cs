@@ -63,7 +63,8 @@ internal static class ViewRouting
     private static bool HasOtherJoin(Query query, List<Source> sources) =>
         sources.DistinctBy(source => source.Name).Count() < sources.Count || query.Joins.Index().Any(join =>
         {
-            var (clause, right) = (join.Item, sources[join.Index + 1]);
+            var clause = join.Item;
+            var right = sources[join.Index + 1];
             return clause.On is not Binary { Operator: "=" } on || (right.IsTable ? !IsKey(on.Left) && !IsKey(on.Right) : clause.Before is null);
 
             bool IsKey(Expression side) =>

@@ -42,9 +42,12 @@ internal sealed class DelimitedFormat : RowFormat
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
         var fields = Split(Encoding.UTF8.GetString(bytes));
-        return fields.Count == Columns.Count
-            ? [.. fields.Select(ReadField)]
-            : throw new FormatException($"Unexpected field count, csvFields:{fields.Count} schemaFields:{Columns.Count}");
+        if (fields.Count != Columns.Count)
+        {
+            throw new FormatException($"Unexpected field count, csvFields:{fields.Count} schemaFields:{Columns.Count}");
+        }
+
+        return [.. fields.Select(ReadField)];
     }
 
     private static Func<object, object?> CastFor(SqlType type) => type switch

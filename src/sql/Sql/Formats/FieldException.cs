@@ -4,7 +4,11 @@ namespace Milena.Sql.Formats;
 internal sealed class FieldException : FormatException
 {
     private FieldException(string field, SqlType type, Exception cause)
-        : base($"{field}: {cause.Message}", cause) => (Field, Type) = (field, type);
+        : base($"{field}: {cause.Message}", cause)
+    {
+        Field = field;
+        Type = type;
+    }
 
     /// <summary>The path to the field, such as <c>PARCEL->WEIGHT</c>.</summary>
     public string Field { get; }

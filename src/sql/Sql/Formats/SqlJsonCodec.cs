@@ -277,7 +277,15 @@ internal static class SqlJsonCodec
         _ => throw Wrong(json, type),
     };
 
-    private static JsonElement Expect(JsonElement json, JsonValueKind kind, SqlType type) => json.ValueKind == kind ? json : throw Wrong(json, type);
+    private static JsonElement Expect(JsonElement json, JsonValueKind kind, SqlType type)
+    {
+        if (json.ValueKind != kind)
+        {
+            throw Wrong(json, type);
+        }
+
+        return json;
+    }
 
     private static FormatException Wrong(JsonElement json, SqlType type) =>
         new($"A JSON {json.ValueKind} cannot be read as {type}.");

@@ -27,6 +27,13 @@ internal sealed record AggregateCall(
         ? count
         : throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
 
-    public bool FlagAt(int index) =>
-        Literals[index] is bool flag ? flag : throw new SqlException($"Argument {index + 1} of {Name} has to be TRUE or FALSE, and no expression.");
+    public bool FlagAt(int index)
+    {
+        if (Literals[index] is not bool flag)
+        {
+            throw new SqlException($"Argument {index + 1} of {Name} has to be TRUE or FALSE, and no expression.");
+        }
+
+        return flag;
+    }
 }

@@ -46,7 +46,8 @@ internal static class BytesFunctions
             return [.. bytes.Select(value => (object?)new[] { value })];
         }
 
-        var (parts, start) = (new List<object?>(), 0);
+        var parts = new List<object?>();
+        var start = 0;
         while (delimiter.Length > 0 && bytes.AsSpan(start).IndexOf(delimiter) is >= 0 and var length)
         {
             parts.Add(bytes[start..(start + length)]);

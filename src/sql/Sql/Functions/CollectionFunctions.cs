@@ -128,7 +128,8 @@ internal static class CollectionFunctions
 
     private static List<object?>? Slice(List<object?> items, int? from, int? to)
     {
-        var (start, end) = ((from ?? 1) - 1, to ?? items.Count);
+        var start = (from ?? 1) - 1;
+        var end = to ?? items.Count;
         return start < 0 || end > items.Count || start > end ? null : items[start..end];
     }
 

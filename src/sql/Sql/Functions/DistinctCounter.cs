@@ -87,8 +87,8 @@ internal static class DistinctCounter
 
     private static bool Note(byte[] groups, ulong hash)
     {
-        var (group, run) =
-            ((int)(hash >> (64 - GroupBits)), (byte)(BitOperations.LeadingZeroCount((hash << GroupBits) | (1UL << (GroupBits - 1))) + 1));
+        var group = (int)(hash >> (64 - GroupBits));
+        var run = (byte)(BitOperations.LeadingZeroCount((hash << GroupBits) | (1UL << (GroupBits - 1))) + 1);
         if (groups[group] >= run)
         {
             return false;

@@ -45,8 +45,11 @@ internal sealed class FunctionCatalog
     private readonly IReadOnlyDictionary<string, AggregateDefinition> _aggregates;
     private string _category = "";
 
-    private FunctionCatalog(Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates) =>
-        (_byName, _aggregates) = (byName, aggregates);
+    private FunctionCatalog(Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates)
+    {
+        _byName = byName;
+        _aggregates = aggregates;
+    }
 
     public static FunctionCatalog Standard { get; } = Create();
 
@@ -123,12 +126,16 @@ internal sealed class FunctionCatalog
                 $"The table function {name} can only stand in the SELECT of a query on a stream, and not within another table function.");
         }
 
-        var (best, bestBound, distance) = (default(Function), default(Dictionary<string, SqlType>), int.MaxValue);
+        var best = default(Function);
+        var bestBound = default(Dictionary<string, SqlType>);
+        var distance = int.MaxValue;
         foreach (var form in definition.Forms)
         {
             if (form.Signature.Match(arguments, out var bound) is { } found && found < distance)
             {
-                (best, bestBound, distance) = (form, bound, found);
+                best = form;
+                bestBound = bound;
+                distance = found;
             }
         }
 

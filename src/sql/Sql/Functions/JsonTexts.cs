@@ -64,7 +64,12 @@ internal static class JsonTexts
     {
         var wrong = new FormatException($"Invalid JSON path: '{path}'. It looks like $.items[0].name.");
         var names = new List<string>();
-        var at = path.StartsWith('$') ? 1 : throw wrong;
+        if (!path.StartsWith('$'))
+        {
+            throw wrong;
+        }
+
+        var at = 1;
         while (at < path.Length)
         {
             var isSubscript = path[at] == '[';

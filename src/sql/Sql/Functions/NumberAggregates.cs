@@ -56,7 +56,8 @@ internal static class NumberAggregates
                     return state;
                 }
 
-                var (value, count) = (Decimals.ToDouble(row[0]!), (long)Field(state, 1) + 1);
+                var value = Decimals.ToDouble(row[0]!);
+                var count = (long)Field(state, 1) + 1;
                 return new object[]
                 {
                     (double)Field(state, 0) + value,
@@ -71,7 +72,8 @@ internal static class NumberAggregates
                     return state;
                 }
 
-                var (value, count) = (Decimals.ToDouble(row[0]!), (long)Field(state, 1) - 1);
+                var value = Decimals.ToDouble(row[0]!);
+                var count = (long)Field(state, 1) - 1;
                 var without = new object[] { (double)Field(state, 0) - value, count, 0.0 };
                 without[2] = count > 1 ? (double)Field(state, 2) - (Distance(without, value, count + 1) / ((double)count * (count + 1))) : 0.0;
                 return without;
@@ -89,7 +91,8 @@ internal static class NumberAggregates
                 return state;
             }
 
-            var (x, y) = (Decimals.ToDouble(row[0]!), Decimals.ToDouble(row[1]!));
+            var x = Decimals.ToDouble(row[0]!);
+            var y = Decimals.ToDouble(row[1]!);
             var sums = new[] { x, y, x * x, y * y, x * y }.Select((number, index) => (object?)((double)Field(state, index) + (sign * number)));
             return (object?[])[.. sums, (long)Field(state, 5) + sign];
         };
@@ -109,7 +112,9 @@ internal static class NumberAggregates
             Change(-1),
             state =>
             {
-                var (x, y, count) = ((double)Field(state, 0), (double)Field(state, 1), (long)Field(state, 5));
+                var x = (double)Field(state, 0);
+                var y = (double)Field(state, 1);
+                var count = (long)Field(state, 5);
                 return ((count * (double)Field(state, 4)) - (x * y))
                     / Math.Sqrt(((count * (double)Field(state, 2)) - (x * x)) * ((count * (double)Field(state, 3)) - (y * y)));
             },
@@ -121,7 +126,8 @@ internal static class NumberAggregates
     /// <summary>Merges two states. The combined sum of squared deviations also includes a term for the difference of the two means.</summary>
     private static object MergeDeviations(object? left, object? right)
     {
-        var (first, second) = ((long)Field(left, 1), (long)Field(right, 1));
+        var first = (long)Field(left, 1);
+        var second = (long)Field(right, 1);
         var distance = first == 0 || second == 0 ? 0 : ((double)Field(left, 0) / first) - ((double)Field(right, 0) / second);
         return new object[]
         {

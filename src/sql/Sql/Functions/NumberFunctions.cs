@@ -177,9 +177,12 @@ internal static class NumberFunctions
 
         var count = (((Int128)to - from) / step) + 1;
         Allocations.ReserveParts(count > MaxSeries ? 0 : (long)count);
-        return count > MaxSeries
-            ? throw new ArgumentException($"GENERATE_SERIES makes at most {MaxSeries} numbers, and {count} are asked for.")
-            : [.. Enumerable.Range(0, (int)count).Select(index => (object?)convert(from + ((long)index * step)))];
+        if (count > MaxSeries)
+        {
+            throw new ArgumentException($"GENERATE_SERIES makes at most {MaxSeries} numbers, and {count} are asked for.");
+        }
+
+        return [.. Enumerable.Range(0, (int)count).Select(index => (object?)convert(from + ((long)index * step)))];
     }
 
     /// <summary>The order of the operations matters: it gives the exact digits that users expect.</summary>
@@ -192,7 +195,10 @@ internal static class NumberFunctions
             return null;
         }
 
-        var (lat1, lon1, lat2, lon2) = ((double)arguments[0]!, (double)arguments[1]!, (double)arguments[2]!, (double)arguments[3]!);
+        var lat1 = (double)arguments[0]!;
+        var lon1 = (double)arguments[1]!;
+        var lat2 = (double)arguments[2]!;
+        var lon2 = (double)arguments[3]!;
         if (Math.Abs(lat1) > 90 || Math.Abs(lat2) > 90 || Math.Abs(lon1) > 180 || Math.Abs(lon2) > 180)
         {
             throw new ArgumentException("GEO_DISTANCE needs latitudes from -90 to 90 and longitudes from -180 to 180.");

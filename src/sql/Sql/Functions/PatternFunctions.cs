@@ -47,9 +47,12 @@ internal static class PatternFunctions
             CallGuard.ReserveText(length + with.Length + (references * longest));
             var part = pattern.Expand(with, Allocations.Counted(match));
             length += part.Length;
-            return length <= TextFunctions.MaxLength
-                ? part
-                : throw new ArgumentException($"A regular expression puts in at most {TextFunctions.MaxLength} characters.");
+            if (length > TextFunctions.MaxLength)
+            {
+                throw new ArgumentException($"A regular expression puts in at most {TextFunctions.MaxLength} characters.");
+            }
+
+            return part;
         });
     }
 
@@ -66,7 +69,8 @@ internal static class PatternFunctions
     /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
     private static List<object?> Split(string text, RegularExpression pattern)
     {
-        var (parts, start) = (new List<object?>(), 0);
+        var parts = new List<object?>();
+        var start = 0;
         foreach (var match in Allocations.Counted(pattern.Matches(text)))
         {
             if (match.Length > 0 || (match.Index > 0 && match.Index < text.Length))

@@ -135,7 +135,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
             yield break;
         }
 
-        var (depth, start) = (0, 0);
+        var depth = 0;
+        var start = 0;
         for (var i = 0; i <= text.Length; i++)
         {
             if (i == text.Length || (text[i] == ',' && depth == 0))

@@ -111,7 +111,8 @@ internal static class TextFunctions
     /// <summary>Trims as Java does: it removes all characters up to U+0020 from both ends.</summary>
     public static string Trim(string text)
     {
-        var (start, end) = (0, text.Length);
+        var start = 0;
+        var end = text.Length;
         while (start < end && text[start] <= ' ')
         {
             start++;

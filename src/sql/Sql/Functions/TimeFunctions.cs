@@ -71,8 +71,12 @@ internal static class TimeFunctions
     private static object ParseDate(object?[] arguments)
     {
         var ms = Of(arguments[1]).Read((string)arguments[0]!, TimeZones.Gmt, isLenient: true);
-        return ms % MsPerDay == 0
-            ? Values.DaysOf(ms) : throw new FormatException($"'{arguments[0]}' has a time of day, and a DATE has none.");
+        if (ms % MsPerDay != 0)
+        {
+            throw new FormatException($"'{arguments[0]}' has a time of day, and a DATE has none.");
+        }
+
+        return Values.DaysOf(ms);
     }
 
     private static void AddFormat(FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)

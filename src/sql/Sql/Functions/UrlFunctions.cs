@@ -48,9 +48,15 @@ internal static partial class UrlFunctions
         catalog.Define(name, description).Form("url STRING -> STRING", arguments => extract(Parse(arguments[0])));
 
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
-    private static Match Parse(object? text) => Url().Match((string)text!) is { Success: true } url && HasOrder(url)
-        ? url
-        : throw new FormatException($"'{text}' is not a URL.");
+    private static Match Parse(object? text)
+    {
+        if (Url().Match((string)text!) is not { Success: true } url || !HasOrder(url))
+        {
+            throw new FormatException($"'{text}' is not a URL.");
+        }
+
+        return url;
+    }
 
     /// <summary>Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6 address.</summary>
     private static bool HasOrder(Match url) =>

@@ -32,9 +32,15 @@ internal static class Sizes
 
     /// <summary>Adds a value to those that are computed together.</summary>
     /// <exception cref="SqlException">Together they are too large.</exception>
-    public static object? Counted(object? value, ref long bytes) => (bytes += Of(value)) <= MaxComputed
-        ? value
-        : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
+    public static object? Counted(object? value, ref long bytes)
+    {
+        if ((bytes += Of(value)) > MaxComputed)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
+        }
+
+        return value;
+    }
 
     /// <summary>Whether all values of a type are small.</summary>
     public static bool IsFixed(SqlType type) =>

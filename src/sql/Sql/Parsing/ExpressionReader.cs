@@ -40,9 +40,15 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return new Binary(sign, left, right);
     }
 
-    private void CountOperator() => _operators = _operators < MaxOperators
-        ? _operators + 1
-        : throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
+    private void CountOperator()
+    {
+        if (_operators >= MaxOperators)
+        {
+            throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
+        }
+
+        _operators = _operators + 1;
+    }
 
     private Expression Or()
     {
@@ -121,7 +127,12 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 : throw Wrong("ESCAPE takes one character");
         }
 
-        return isNegated ? throw Wrong($"expected BETWEEN, IN or LIKE behind NOT, and found {Current}") : value;
+        if (isNegated)
+        {
+            throw Wrong($"expected BETWEEN, IN or LIKE behind NOT, and found {Current}");
+        }
+
+        return value;
     }
 
     private static Expression Negated(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
@@ -204,15 +215,21 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             case TokenKind.Integer:
                 return WholeLiteral(Take().Text);
             case TokenKind.Decimal:
-                return Take().Text.Length <= Decimals.MaxDigits
-                    ? new Literal(Decimals.Parse(token.Text))
-                    : throw Wrong($"a number has at most {Decimals.MaxDigits} digits");
+                if (Take().Text.Length > Decimals.MaxDigits)
+                {
+                    throw Wrong($"a number has at most {Decimals.MaxDigits} digits");
+                }
+
+                return new Literal(Decimals.Parse(token.Text));
             case TokenKind.Double:
                 Take();
                 var real = double.Parse(token.Text, CultureInfo.InvariantCulture);
-                return double.IsFinite(real)
-                    ? new Literal(real)
-                    : throw Rejected($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
+                if (!double.IsFinite(real))
+                {
+                    throw Rejected($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
+                }
+
+                return new Literal(real);
         }
 
         if (TryTake("EXISTS", "("))
@@ -317,7 +334,12 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
         var otherwise = TryTake("ELSE") ? Expression() : null;
         Expect("END");
-        return cases.Count > 0 ? new Case(value, cases, otherwise) : throw Wrong("CASE needs at least one WHEN");
+        if (cases.Count <= 0)
+        {
+            throw Wrong("CASE needs at least one WHEN");
+        }
+
+        return new Case(value, cases, otherwise);
     }
 
     private Expression NameOrCall()

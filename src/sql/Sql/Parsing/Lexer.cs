@@ -95,7 +95,12 @@ internal sealed class Lexer(string text)
             else if (string.CompareOrdinal(text, _at, "/*", 0, 2) == 0)
             {
                 var end = text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
-                _at = end < 0 ? throw SyntaxError("the comment has no end") : end + 2;
+                if (end < 0)
+                {
+                    throw SyntaxError("the comment has no end");
+                }
+
+                _at = end + 2;
             }
             else
             {

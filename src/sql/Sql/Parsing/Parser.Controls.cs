@@ -47,7 +47,12 @@ internal sealed partial class Parser
             return new DefineVariable(Variable(), null);
         }
 
-        return Current.Is("RUN") ? throw Wrong("RUN SCRIPT belongs to the command line, which sends the statements of the file") : null;
+        if (Current.Is("RUN"))
+        {
+            throw Wrong("RUN SCRIPT belongs to the command line, which sends the statements of the file");
+        }
+
+        return null;
     }
 
     private AlterSystem AlterSystem()
@@ -67,6 +72,13 @@ internal sealed partial class Parser
         return TextFrom(start);
     }
 
-    private string Quoted(string what) =>
-        Current.Kind == TokenKind.Text ? Take().Text : throw Wrong($"expected {what} in quotes, and found {Current}");
+    private string Quoted(string what)
+    {
+        if (Current.Kind != TokenKind.Text)
+        {
+            throw Wrong($"expected {what} in quotes, and found {Current}");
+        }
+
+        return Take().Text;
+    }
 }

@@ -72,10 +72,14 @@ internal sealed partial class Parser
         }
 
         var isAll = TryTake("ALL");
-        return TryTake("TOPICS") ? new ShowTopics(isAll, TryTake("EXTENDED"))
-            : throw Wrong(
+        if (!TryTake("TOPICS"))
+        {
+            throw Wrong(
                 "expected STREAMS, TABLES, QUERIES, TOPICS, FUNCTIONS, PROPERTIES, TYPES, VARIABLES, CONNECTORS or CONNECTOR PLUGINS, "
                     + $"and found {Current}");
+        }
+
+        return new ShowTopics(isAll, TryTake("EXTENDED"));
     }
 
     private Explain Explain()
@@ -170,9 +174,12 @@ internal sealed partial class Parser
         Expect("SCHEMA");
         var subject = TryTake("SUBJECT") ? Resource("the name of a subject") : null;
         var id = TryTake("ID") ? WholeNumber() : (int?)null;
-        return subject is null && id is null
-            ? throw Wrong($"expected SUBJECT or ID, and found {Current}")
-            : new AssertSchema(subject, id, exists, Timeout());
+        if (subject is null && id is null)
+        {
+            throw Wrong($"expected SUBJECT or ID, and found {Current}");
+        }
+
+        return new AssertSchema(subject, id, exists, Timeout());
     }
 
     private TimeSpan? Timeout() => TryTake("TIMEOUT") ? Duration() : null;

@@ -167,7 +167,12 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         {
             var values = List(Expression);
             Expect(")");
-            return Current.Is(",") ? throw Rejected(UnsupportedSql.SeveralRows) : new InsertValues(name, columns, values);
+            if (Current.Is(","))
+            {
+                throw Rejected(UnsupportedSql.SeveralRows);
+            }
+
+            return new InsertValues(name, columns, values);
         }
 
         var properties = TryTake("WITH") ? Properties() : [];

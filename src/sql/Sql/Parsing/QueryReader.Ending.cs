@@ -13,7 +13,9 @@ internal partial class QueryReader
     /// <summary>A SELECT as a statement of its own.</summary>
     protected Select Selection()
     {
-        (_mayEnd, _ending, _sources) = (true, null, 0);
+        _mayEnd = true;
+        _ending = null;
+        _sources = 0;
         var expression = QueryExpression();
         _mayEnd = false;
         var first = expression.Branches[0].First;
@@ -25,17 +27,35 @@ internal partial class QueryReader
     protected Query EndlessQuery(string statement)
     {
         var query = Query();
-        return query.Limit is null ? query : throw new SqlException($"The query of {statement} has no end, so it takes no LIMIT.");
+        if (query.Limit is not null)
+        {
+            throw new SqlException($"The query of {statement} has no end, so it takes no LIMIT.");
+        }
+
+        return query;
     }
 
     protected override QueryExpression SubQuery()
     {
         Ends("a query within another");
         var query = Nested(QueryExpression);
-        return query.Branches.Any(branch => branch.First.Emits is not null) ? throw Wrong("a query within another ends, and has no EMIT") : query;
+        if (query.Branches.Any(branch => branch.First.Emits is not null))
+        {
+            throw Wrong("a query within another ends, and has no EMIT");
+        }
+
+        return query;
     }
 
-    protected override void Ends(string what) => _ending = _mayEnd ? what : throw OnlyEnding(what);
+    protected override void Ends(string what)
+    {
+        if (!_mayEnd)
+        {
+            throw OnlyEnding(what);
+        }
+
+        _ending = what;
+    }
 
     private SqlException OnlyEnding(string clause) =>
         Rejected($"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
@@ -51,12 +71,18 @@ internal partial class QueryReader
             branches.Add(Intersection(!isUnion ? SetOperator.Except : !isDistinct && TryTake("ALL") ? SetOperator.UnionAll : SetOperator.Union));
         }
 
-        var (limit, offset) = (LastSelect(branches)?.Limit, (int?)null);
+        var limit = LastSelect(branches)?.Limit;
+        int? offset = null;
         var orderBy = new List<Ordering>();
         if (TryTake("ORDER", "BY"))
         {
             Ends("ORDER BY");
-            orderBy = limit is null ? List(Ordering) : throw Wrong("ORDER BY stands before LIMIT");
+            if (limit is not null)
+            {
+                throw Wrong("ORDER BY stands before LIMIT");
+            }
+
+            orderBy = List(Ordering);
         }
 
         while ((limit is null && TryTake("LIMIT")) || (offset is null && TryTake("OFFSET")))
@@ -73,13 +99,23 @@ internal partial class QueryReader
             }
         }
 
-        return Current.Is("EMIT") && _ending is not null
-            ? throw OnlyEnding(_ending)
-            : new QueryExpression(with, branches, orderBy, limit, offset);
+        if (Current.Is("EMIT") && _ending is not null)
+        {
+            throw OnlyEnding(_ending);
+        }
+
+        return new QueryExpression(with, branches, orderBy, limit, offset);
     }
 
-    private void CountSource() =>
-        _sources = _sources < MaxSources ? _sources + 1 : throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
+    private void CountSource()
+    {
+        if (_sources >= MaxSources)
+        {
+            throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
+        }
+
+        _sources = _sources + 1;
+    }
 
     private (string Name, QueryExpression Query) NamedQuery()
     {

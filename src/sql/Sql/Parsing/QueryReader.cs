@@ -194,7 +194,12 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         }
 
         Take();
-        var group = Current.Is(")") ? throw Wrong($"{clause} has nothing in its parentheses") : List(Expression);
+        if (Current.Is(")"))
+        {
+            throw Wrong($"{clause} has nothing in its parentheses");
+        }
+
+        var group = List(Expression);
         Expect(")");
         return group;
     }
@@ -202,7 +207,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
     /// <summary>Whether the parentheses hold the whole list, and not the beginning of an expression.</summary>
     private bool IsWholeGroup()
     {
-        var (ahead, depth) = (0, 0);
+        var ahead = 0;
+        var depth = 0;
         do
         {
             depth += Peek(ahead).Is("(") ? 1 : Peek(ahead).Is(")") ? -1 : 0;

@@ -139,9 +139,12 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
                 Expect(",");
                 var scale = WholeNumber();
                 Expect(")");
-                return scale <= precision && precision > 0
-                    ? new DecimalType(precision, scale)
-                    : throw Wrong($"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
+                if (scale > precision || precision <= 0)
+                {
+                    throw Wrong($"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
+                }
+
+                return new DecimalType(precision, scale);
             default:
                 var type = name.Kind == TokenKind.Word ? SqlType.Find(name.Text) : null;
                 type ??= types.GetValueOrDefault(name.Text)

@@ -14,7 +14,8 @@ internal static partial class StatementTexts
     {
         StatementBudget.Step(Sizes.Of(text));
         var statements = new List<string>();
-        var (start, hasContent) = (0, false);
+        var start = 0;
+        var hasContent = false;
         for (var at = 0; at < text.Length;)
         {
             var end = EndOfPart(text, at);
@@ -27,7 +28,8 @@ internal static partial class StatementTexts
                     statements.Add(text[start..end].Trim());
                 }
 
-                (start, hasContent) = (end, false);
+                start = end;
+                hasContent = false;
             }
 
             at = end;

@@ -38,7 +38,12 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             hasViews |= classic is null;
         }
 
-        return hasViews ? statements : throw error!;
+        if (!hasViews)
+        {
+            throw error!;
+        }
+
+        return statements;
     }
 
     /// <summary>The same statement for the view planner.</summary>
@@ -50,12 +55,18 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     public static Select Convert(Select push) =>
         push.View is not null ? push : push with { View = new ViewQuery(Cut(push.Text, 0).Query.Trim(), IsPostgres: false) };
 
-    private static CreateView ViewOf(CreateAs head, ViewQuery query, string text) => head.OrReplace
-        ? throw SqlError.Of(
-            SqlError.FeatureNotSupported,
-            $"CREATE OR REPLACE does not take this query, because its state could not be kept. Drop {head.Name} with DELETE TOPIC, and create it "
-                + "without OR REPLACE.")
-        : new CreateView(head.Name, head.IsTable, head.IfNotExists, head.Properties, query) { Text = text };
+    private static CreateView ViewOf(CreateAs head, ViewQuery query, string text)
+    {
+        if (head.OrReplace)
+        {
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
+                $"CREATE OR REPLACE does not take this query, because its state could not be kept. Drop {head.Name} with DELETE TOPIC, and create it "
+                    + "without OR REPLACE.");
+        }
+
+        return new CreateView(head.Name, head.IsTable, head.IfNotExists, head.Properties, query) { Text = text };
+    }
 
     /// <returns>The position behind the AS of a CREATE; 0 if there is none.</returns>
     private static int EndOfHead(string text)
@@ -143,7 +154,12 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         if (query is null)
         {
             // The first error may only say that a persistent query has no such clause, and hide the mistake behind it.
-            return error.State == SqlError.FeatureNotSupported && pullError is not null ? throw pullError : null;
+            if (error.State == SqlError.FeatureNotSupported && pullError is not null)
+            {
+                throw pullError;
+            }
+
+            return null;
         }
 
         // These are plain mistakes. In the last, PostgreSQL's dialect has taken EMIT without CHANGES for an alias.
@@ -156,7 +172,12 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         if (hasLimit && query.OrderBy.Count == 0)
         {
             // The first error is about that LIMIT, unless the parser has stopped at a token before it.
-            return error.Position is null ? null : throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.");
+            if (error.Position is not null)
+            {
+                throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.");
+            }
+
+            return null;
         }
 
         return emit.Groups["final"].Success ? throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.")
@@ -179,9 +200,12 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
-            return e.Position > error.Position || OnlyPostgres().IsMatch(text)
-                ? throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e) { State = e.State, Position = e.Position }
-                : null;
+            if (e.Position > error.Position || OnlyPostgres().IsMatch(text))
+            {
+                throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e) { State = e.State, Position = e.Position };
+            }
+
+            return null;
         }
     }
 

@@ -59,9 +59,17 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
         }
     }
 
-    public override void AddSum(Int128 sum, int scale, long count) => (_sum, _count) = (_sum + sum, _count + count);
+    public override void AddSum(Int128 sum, int scale, long count)
+    {
+        _sum = _sum + sum;
+        _count = _count + count;
+    }
 
-    public override void Merge(Accumulator later) => (_sum, _count) = (_sum + ((IntegerSum)later)._sum, _count + ((IntegerSum)later)._count);
+    public override void Merge(Accumulator later)
+    {
+        _sum = _sum + ((IntegerSum)later)._sum;
+        _count = _count + ((IntegerSum)later)._count;
+    }
 
     public override object? Result() => _count == 0 ? null : finish(_sum, _count);
 }
@@ -96,7 +104,8 @@ internal sealed class FoldAccumulator(Func<object, object, object> combine, Func
     {
         if (value is not null)
         {
-            (_value, _count) = (_value is null ? value : combine(_value, value), _count + count);
+            _value = _value is null ? value : combine(_value, value);
+            _count = _count + count;
         }
     }
 }

@@ -53,7 +53,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     /// <summary>For DISTINCT and ORDER BY: keeps the arguments, and gives them to the function at the end.</summary>
     private Aggregation Deferred(Call call, Scope scope, FunctionCatalog functions, Run run)
     {
-        var (compiler, dialect) = (functions.CreateCompiler(scope), functions.Dialect);
+        var compiler = functions.CreateCompiler(scope);
+        var dialect = functions.Dialect;
         var texts = call.Arguments.Select(scope.TextOf).ToList();
         if (call.IsDistinct && call.OrderBy.Any(ordering => !texts.Contains(scope.TextOf(ordering.Value))))
         {

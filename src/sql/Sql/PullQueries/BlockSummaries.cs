@@ -107,7 +107,8 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
         /// <param name="slots">For each column of a row, that of the chunk.</param>
         public void See(Chunk chunk, int[] slots)
         {
-            var (lows, highs) = (new object?[slots.Length], new object?[slots.Length]);
+            var lows = new object?[slots.Length];
+            var highs = new object?[slots.Length];
             foreach (var column in columns)
             {
                 if (chunk.Columns[slots[column.Index]] is { } values && values.Min <= values.Max)

@@ -97,7 +97,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
             var on = Conditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
             if (left.Lateral is not null || right.Lateral is not null)
             {
-                (left, before) = (JoinedSet.Of([.. before, left], [], functions, run), []);
+                left = JoinedSet.Of([.. before, left], [], functions, run);
+                before = [];
             }
 
             if (join.IsNatural || join.Using.Count > 0)

@@ -86,7 +86,8 @@ internal sealed partial class HashAggregation
     /// <summary>The starts of the windows that hold a time, the earliest first. None begins before 1970.</summary>
     private static IEnumerable<long> StartsAt(long time, WindowClause window)
     {
-        var (size, advance) = ((long)window.Size.TotalMilliseconds, (long)window.Advance.TotalMilliseconds);
+        var size = (long)window.Size.TotalMilliseconds;
+        var advance = (long)window.Advance.TotalMilliseconds;
         for (var start = Math.Max(0, time - size + advance) / advance * advance; start <= time; start += advance)
         {
             yield return start;
@@ -163,7 +164,8 @@ internal sealed partial class HashAggregation
     private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding held, Groups? begun = null)
     {
         var timeOf = _window is null ? null : _input.TimeFor("WINDOW");
-        var (groups, arguments) = (begun ?? new Groups(RowEqualityComparer.Instance), ArgumentBuffers());
+        var groups = begun ?? new Groups(RowEqualityComparer.Instance);
+        var arguments = ArgumentBuffers();
         var values = new object?[_groups.Length + (_window is null && _sets is null ? 0 : 1)];
         await foreach (var row in rows)
         {
@@ -209,11 +211,14 @@ internal sealed partial class HashAggregation
     private async IAsyncEnumerable<object?[]> SessionsAsync()
     {
         using var held = _run.Hold();
-        var (timeOf, arguments) = (_input.TimeFor("WINDOW"), ArgumentBuffers());
+        var timeOf = _input.TimeFor("WINDOW");
+        var arguments = ArgumentBuffers();
         var all = await Parts.ListAsync(_input, held, _run);
         foreach (var group in all.GroupBy(row => Parts.ValuesOf(_groups, row), RowEqualityComparer.Instance))
         {
-            var (session, start, end) = (default(Accumulator[]), 0L, 0L);
+            var session = default(Accumulator[]);
+            var start = 0L;
+            var end = 0L;
             foreach (var (time, row) in group.Select(row => (Time: timeOf(row) ?? 0, Row: row)).OrderBy(entry => entry.Time))
             {
                 if (session is not null && time - end > _window!.Size.TotalMilliseconds)

@@ -22,7 +22,11 @@ internal sealed partial class HashJoin
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
     public HashJoin(Relation left, Relation right, JoinClause clause, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
     {
-        (_left, _right, _clause, _functions, _run) = (left, right, clause, functions, run);
+        _left = left;
+        _right = right;
+        _clause = clause;
+        _functions = functions;
+        _run = run;
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
         Rows = Relation.Of(scope, [.. left.Selectable, .. right.Selectable], SplitAsync, run) with
         {
@@ -120,7 +124,8 @@ internal sealed partial class HashJoin
             return (_, _) => true;
         }
 
-        var (timeOf, otherTimeOf) = (_left.TimeFor("WITHIN"), _right.TimeFor("WITHIN"));
+        var timeOf = _left.TimeFor("WITHIN");
+        var otherTimeOf = _right.TimeFor("WITHIN");
         return (row, other) =>
             otherTimeOf(other) - timeOf(row) is { } distance && distance >= -before.TotalMilliseconds && distance <= after.TotalMilliseconds;
     }
@@ -146,9 +151,11 @@ internal sealed partial class HashJoin
         IAsyncEnumerable<object?[]> part, HeldSide table, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var leaving = table;
-        var (noLeft, noRight) = (new object?[_left.Scope.Columns.Count], new object?[_right.Scope.Columns.Count]);
+        var noLeft = new object?[_left.Scope.Columns.Count];
+        var noRight = new object?[_right.Scope.Columns.Count];
         var isJoined = Keeps(table.IsLeft) ? new bool[table.Rows.Count] : null;
-        var (key, keepsStreamed) = (new object?[_equal.Count], Keeps(!table.IsLeft));
+        var key = new object?[_equal.Count];
+        var keepsStreamed = Keeps(!table.IsLeft);
         await foreach (var row in part)
         {
             var hasPartner = false;
@@ -218,7 +225,8 @@ internal sealed partial class HashJoin
 
         public void Fill(List<object?[]> rows, HashJoin join)
         {
-            (Rows, _next) = (rows, new int[rows.Count]);
+            Rows = rows;
+            _next = new int[rows.Count];
             for (var index = rows.Count - 1; index >= 0; index--)
             {
                 var key = new object?[join._equal.Count];

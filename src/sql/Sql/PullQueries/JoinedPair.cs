@@ -11,7 +11,8 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
 {
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        var (keepsLeft, keepsRight) = (clause.Kind is "LEFT" or "OUTER", clause.Kind is "RIGHT" or "OUTER");
+        var keepsLeft = clause.Kind is "LEFT" or "OUTER";
+        var keepsRight = clause.Kind is "RIGHT" or "OUTER";
         var reorders = functions.Dialect.Rules.ReordersJoins;
         List<Expression> ofLeft = [], ofRight = [], ofJoin = [], after = [];
 

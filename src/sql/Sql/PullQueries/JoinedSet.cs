@@ -18,8 +18,13 @@ internal sealed class JoinedSet : FromNode
     private readonly Run _run;
 
     private JoinedSet(List<FromNode> members, List<Expression> on, FunctionCatalog functions, Run run)
-        : base(new Scope([.. members.SelectMany(member => member.Scope.Columns)]), [.. members.SelectMany(member => member.Selectable)]) =>
-        (_members, _on, _functions, _run) = (members, on, functions, run);
+        : base(new Scope([.. members.SelectMany(member => member.Scope.Columns)]), [.. members.SelectMany(member => member.Selectable)])
+    {
+        _members = members;
+        _on = on;
+        _functions = functions;
+        _run = run;
+    }
 
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
     public static FromNode Of(IReadOnlyList<FromNode> nodes, IEnumerable<Expression> on, FunctionCatalog functions, Run run) =>

@@ -17,8 +17,14 @@ internal sealed class MergedColumns : FromNode
         JoinedPair join, List<(ScopeColumn Left, ScopeColumn Right, ScopeColumn Merged)> pairs, bool prefersRight, FunctionCatalog functions, Run run)
         : base(
             ScopeOf(join.Scope, pairs),
-            [.. pairs.Select(pair => pair.Merged), .. join.Selectable.Where(column => !IsIn(pairs, column))]) =>
-        (_join, _pairs, _prefersRight, _functions, _run) = (join, pairs, prefersRight, functions, run);
+            [.. pairs.Select(pair => pair.Merged), .. join.Selectable.Where(column => !IsIn(pairs, column))])
+    {
+        _join = join;
+        _pairs = pairs;
+        _prefersRight = prefersRight;
+        _functions = functions;
+        _run = run;
+    }
 
     /// <param name="name">A name that no source has.</param>
     /// <exception cref="SqlException">A side lacks one of the columns, or has it twice.</exception>

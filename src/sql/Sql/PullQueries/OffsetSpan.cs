@@ -12,7 +12,8 @@ internal readonly record struct OffsetSpan(int Partition, long FromOffset, long 
     {
         var all = spans.Where(span => span.Length > 0).ToList();
         var share = (all.Sum(span => span.Length) + readers - 1) / readers;
-        var (parts, capacity) = (new List<List<OffsetSpan>>(), 0L);
+        var parts = new List<List<OffsetSpan>>();
+        var capacity = 0L;
         foreach (var span in all)
         {
             for (var rest = span; rest.Length > 0;)
@@ -27,7 +28,8 @@ internal readonly record struct OffsetSpan(int Partition, long FromOffset, long 
 
                 var length = keepsPartitions ? rest.Length : Math.Min(capacity, rest.Length);
                 parts[^1].Add(rest with { EndOffset = rest.FromOffset + length });
-                (rest, capacity) = (rest with { FromOffset = rest.FromOffset + length }, capacity - length);
+                rest = rest with { FromOffset = rest.FromOffset + length };
+                capacity = capacity - length;
             }
         }
 

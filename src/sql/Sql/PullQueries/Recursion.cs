@@ -16,7 +16,8 @@ internal static class Recursion
         if (query.Branches is [{ Select: { From: { Query: { } inner, ColumnAliases.Count: > 0 } from, Joins: [], Items: [{ IsAll: true }] } }]
             && from.Alias == name)
         {
-            (query, names) = (inner, from.ColumnAliases);
+            query = inner;
+            names = from.ColumnAliases;
         }
 
         if (query is not { Branches: [_, .., { Operator: SetOperator.Union or SetOperator.UnionAll } last], OrderBy: [] }
@@ -50,7 +51,8 @@ internal static class Recursion
             for (var round = 0L; work.Uses > 0 ? round == 0 || previous.Count > 0 : round < 2; round++)
             {
                 run.Cancellation.ThrowIfCancellationRequested();
-                var (found, held) = (new List<object?[]>(), round % 2 == 0 ? even : odd);
+                var found = new List<object?[]>();
+                var held = round % 2 == 0 ? even : odd;
                 held.Dispose();
                 await foreach (var row in (round == 0 ? first : next).Read())
                 {

@@ -63,7 +63,8 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         }
 
         var labels = Selectable.Select((column, index) => index < names.Count ? names[index] : column.Label ?? column.Name).ToList();
-        var (columns, selectable) = (Scope.Columns.ToList(), new List<ScopeColumn>());
+        var columns = Scope.Columns.ToList();
+        var selectable = new List<ScopeColumn>();
         var isTaken = new bool[columns.Count];
         foreach (var (column, label) in Selectable.Zip(labels))
         {
@@ -113,8 +114,11 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         var columns = Enumerable.Range(0, Scope.Columns.Count)
             .Where(index => Scope.Columns[index] is { Name: "ROWTIME" } column && column.Type == SqlType.Bigint)
             .ToArray();
-        return columns.Length > 0
-            ? row => columns.Max(column => (long?)row[column])
-            : throw new SqlException($"{what} needs the time of rows: let the query within this one select ROWTIME.");
+        if (columns.Length <= 0)
+        {
+            throw new SqlException($"{what} needs the time of rows: let the query within this one select ROWTIME.");
+        }
+
+        return row => columns.Max(column => (long?)row[column]);
     }
 }

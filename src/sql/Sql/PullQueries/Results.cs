@@ -17,7 +17,10 @@ internal sealed class Results
     /// <param name="resolve">Resolves subqueries and references to the outer query.</param>
     public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
     {
-        (_scope, _isDistinct, _resolve, _functions) = (input.Scope, query.IsDistinct, resolve, functions);
+        _scope = input.Scope;
+        _isDistinct = query.IsDistinct;
+        _resolve = resolve;
+        _functions = functions;
         Items = functions.Dialect.Project([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
         foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
         {
@@ -87,11 +90,14 @@ internal sealed class Results
             column = Items.Select(item => item.Value).Concat(Extra).Select(_scope.TextOf).ToList().IndexOf(text);
             if (column < 0)
             {
-                column = _isDistinct
-                    ? throw SqlError.Of(
+                if (_isDistinct)
+                {
+                    throw SqlError.Of(
                         SqlError.InvalidColumnReference,
-                        $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.")
-                    : Items.Count + Extra.Count;
+                        $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.");
+                }
+
+                column = Items.Count + Extra.Count;
                 Extra.Add(value);
                 IsGrouped |= HasAggregate(value);
             }

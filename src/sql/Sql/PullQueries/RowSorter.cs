@@ -67,7 +67,8 @@ internal static class RowSorter
 
         async Task<List<object?[]>> KeepAsync(IAsyncEnumerable<object?[]> part)
         {
-            var (kept, last) = (new List<object?[]>(), default(object?[]));
+            var kept = new List<object?[]>();
+            var last = default(object?[]);
             await foreach (var row in part)
             {
                 if (last is not null && order.Compare(row, last) >= 0)

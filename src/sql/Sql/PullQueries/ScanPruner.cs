@@ -52,7 +52,10 @@ internal sealed class ScanPruner
     /// <param name="conditions">Valid conditions, all of which a row must satisfy.</param>
     public ScanPruner(Scope scope, RecordColumns columns, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
     {
-        (_scope, _columns, _functions, _compiler) = (scope, columns, functions, functions.CreateCompiler(scope));
+        _scope = scope;
+        _columns = columns;
+        _functions = functions;
+        _compiler = functions.CreateCompiler(scope);
         _all = conditions;
         _conditions = [.. conditions.Where(condition => Names.ColumnsOf(condition).Count > 0 && NeedsNoValue(condition))];
         _compiled = [.. _conditions.Select(_compiler.Condition)];
@@ -135,7 +138,8 @@ internal sealed class ScanPruner
 
         // Where clocks are put forward, a later local time can be an earlier moment.
         var slack = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules() is [_, ..] ? 2 * Values.MsPerDay : 0;
-        var (lower, upper) = (Limits(column, isLower: true), Limits(column, isLower: false));
+        var lower = Limits(column, isLower: true);
+        var upper = Limits(column, isLower: false);
         return lower.Count + upper.Count == 0
             ? null
             : new BoundedColumn(column, _columns.Has(column), (min, max) => Allow(lower, (Int128)max + slack) && Allow(upper, (Int128)min - slack));
@@ -147,7 +151,8 @@ internal sealed class ScanPruner
     /// <summary>Bisects a comparison, whose result changes at most once as the column grows.</summary>
     private long? First(Compiled comparison, int column, bool wanted, long max)
     {
-        var (low, high) = (0L, max);
+        var low = 0L;
+        var high = max;
         while (low < high)
         {
             var middle = low + ((high - low) / 2);

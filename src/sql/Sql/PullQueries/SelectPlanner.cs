@@ -76,12 +76,14 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope around, F
     /// <returns>The rows, and the results and extra sort values as expressions over them.</returns>
     private (Relation Rows, List<Expression> Values) Compute(Relation input, Query query, Results results)
     {
-        var (rows, rewrite) = (input, new Func<Expression, Expression>(expression => expression));
+        var rows = input;
+        var rewrite = new Func<Expression, Expression>(expression => expression);
         if (results.IsGrouped)
         {
             var determined = functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null ? results.DeterminedByKeys() : [];
             var grouping = new HashAggregation(input, [.. results.Groups, .. determined], results.All, query, functions, run);
-            (rows, rewrite) = (grouping.Rows, grouping.Rewrite);
+            rows = grouping.Rows;
+            rewrite = grouping.Rewrite;
             if (results.Having is { } having)
             {
                 rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)), run);

@@ -17,7 +17,10 @@ internal sealed class SharedRows
     /// <param name="home">The outer columns of the query that names the rows.</param>
     public SharedRows(Relation rows, Run run, bool isFixed, OuterColumns? home = null)
     {
-        (_rows, _run, _isFixed, _home) = (rows, run, isFixed, home);
+        _rows = rows;
+        _run = run;
+        _isFixed = isFixed;
+        _home = home;
         run.First(() => IsCached ? LoadAsync() : Task.CompletedTask);
     }
 

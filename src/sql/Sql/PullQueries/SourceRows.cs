@@ -36,7 +36,12 @@ internal sealed partial class SourceRows
     /// <param name="isFilledHere">Whether a query writes the source, and not another program.</param>
     public SourceRows(Source source, string name, bool isFilledHere, FunctionCatalog functions, Run run)
     {
-        (_source, _name, _isFilledHere, _functions, _run, _time) = (source, name, isFilledHere, functions, run, RowTime.Of(source));
+        _source = source;
+        _name = name;
+        _isFilledHere = isFilledHere;
+        _functions = functions;
+        _run = run;
+        _time = RowTime.Of(source);
         var time = functions.Dialect.TimeType;
         List<ScopeColumn> keys =
             [.. source.Keys.Select(ColumnOf), .. source.Window is null ? [] : Bounds.Select(bound => ColumnOf(new(bound, time)))];
@@ -105,10 +110,13 @@ internal sealed partial class SourceRows
     {
         var finder = new KeyFinder(_source, _name, _conditions, _functions);
         var keys = finder.Find(_isFilledHere);
-        return keys is null && _source.IsTable && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys()
-            ? throw new SqlException(
-                $"This query would read the whole table, and {TableScans} is false. Name the keys in WHERE, or set it to true.")
-            : keys;
+        if (keys is null && _source.IsTable && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys())
+        {
+            throw new SqlException(
+                $"This query would read the whole table, and {TableScans} is false. Name the keys in WHERE, or set it to true.");
+        }
+
+        return keys;
     }
 
     private ScanPruner Prune() => new(Rows.Scope, _ofRecord, _conditions, _functions);
@@ -224,7 +232,8 @@ internal sealed partial class SourceRows
 
     private object?[] ReadKey(in StoredRecord record, object?[] row, RowFormat keys)
     {
-        var (key, count) = (record.Key ?? [], _source.Keys.Count);
+        var key = record.Key ?? [];
+        var count = _source.Keys.Count;
         if (_source.Window is { } window)
         {
             var windowed = WindowedKey.Read(key, window);

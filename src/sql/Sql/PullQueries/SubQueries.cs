@@ -28,7 +28,11 @@ internal sealed class SubQueries
 
     private SubQueries(SubQueryKind kind, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
     {
-        (_kind, _rows, _outer, _functions, _run) = (kind, rows, outer, functions, run);
+        _kind = kind;
+        _rows = rows;
+        _outer = outer;
+        _functions = functions;
+        _run = run;
         if (!outer.IsUsed)
         {
             run.First(async () => _only = await FindAsync(run.Hold()));
@@ -73,7 +77,8 @@ internal sealed class SubQueries
 
         var both = _functions.Dialect.Unify(value!, new Compiled(type, row => row[0]), "IN")?.Values
             ?? throw new SqlException($"IN cannot compare {value!.Type} with the {type} that the query gives.");
-        var (operand, item) = (both[0], both[1]);
+        var operand = both[0];
+        var item = both[1];
         return _functions.Dialect.Rules.HasThreeValuedLogic
             ? new Compiled(SqlType.Boolean, row => Respond(row).Contains(operand.Evaluate(row), item))
             : new Compiled(SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && Respond(row).Contains(wanted, item) == true);
@@ -115,9 +120,12 @@ internal sealed class SubQueries
         const int Unchecked = 2, Blocks = 8;
         try
         {
-            return Depth.Value++ < Unchecked || HasStack(Blocks)
-                ? FindAsync(held).GetAwaiter().GetResult()
-                : throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
+            if (Depth.Value++ >= Unchecked && !HasStack(Blocks))
+            {
+                throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
+            }
+
+            return FindAsync(held).GetAwaiter().GetResult();
         }
         finally
         {

@@ -93,7 +93,8 @@ internal static class Casts
                 return SqlType.Bigint;
             }
 
-            var (left, right) = (AsDecimal(first), AsDecimal(second));
+            var left = AsDecimal(first);
+            var right = AsDecimal(second);
             var scale = Math.Max(left.Scale, right.Scale);
             return new DecimalType(Math.Max(left.Precision - left.Scale, right.Precision - right.Scale) + scale, scale);
         }

@@ -44,7 +44,8 @@ internal static class Decimals
                 return new WideDecimal(size * unscaled.Sign, places);
             }
 
-            (size, places) = (tenth, places - 1);
+            size = tenth;
+            places = places - 1;
         }
 
         var bits = (UInt128)size;
@@ -125,19 +126,28 @@ internal static class Decimals
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
     public static object Fit(object value, DecimalType type)
     {
-        var (whole, scale) = (Math.Min(type.Precision - type.Scale, MaxDigits), Math.Min(type.Scale, MaxDigits));
+        var whole = Math.Min(type.Precision - type.Scale, MaxDigits);
+        var scale = Math.Min(type.Scale, MaxDigits);
         if (value is not WideDecimal)
         {
             var places = (byte)Math.Min(scale, NarrowDigits);
             var rounded = Math.Round(Convert.ToDecimal(value, null), places, MidpointRounding.AwayFromZero);
             // Adding a zero with this scale pads the number with trailing zeros.
-            return whole > NarrowDigits || Math.Abs(rounded) < NarrowPowers[Math.Max(whole, 0)]
-                ? rounded + new decimal(0, 0, 0, false, places)
-                : throw TooLarge(value, type);
+            if (whole <= NarrowDigits && Math.Abs(rounded) >= NarrowPowers[Math.Max(whole, 0)])
+            {
+                throw TooLarge(value, type);
+            }
+
+            return rounded + new decimal(0, 0, 0, false, places);
         }
 
         var unscaled = Unscaled(value, scale);
-        return BigInteger.Abs(unscaled) < Power(whole + scale) ? Of(unscaled, scale) : throw TooLarge(value, type);
+        if (BigInteger.Abs(unscaled) >= Power(whole + scale))
+        {
+            throw TooLarge(value, type);
+        }
+
+        return Of(unscaled, scale);
     }
 
     /// <param name="places">How many digits stay behind the point; a negative number rounds before it.</param>
@@ -168,9 +178,12 @@ internal static class Decimals
             return Fit(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y }, type);
         }
 
-        var (one, other) = (PartsOf(left), PartsOf(right));
-        var (common, own) = (Math.Max(one.Scale, other.Scale), Math.Min(type.Scale, MaxDigits));
-        var (first, second) = (one.Unscaled * Power(common - one.Scale), other.Unscaled * Power(common - other.Scale));
+        var one = PartsOf(left);
+        var other = PartsOf(right);
+        var common = Math.Max(one.Scale, other.Scale);
+        var own = Math.Min(type.Scale, MaxDigits);
+        var first = one.Unscaled * Power(common - one.Scale);
+        var second = other.Unscaled * Power(common - other.Scale);
         return Fit(
             sign switch
             {

@@ -25,8 +25,16 @@ internal static class Nesting
 
     /// <param name="name">Of the column or type.</param>
     /// <exception cref="SqlException">It is too deep.</exception>
-    public static SqlType Checked(string name, SqlType type) => Of(type) <= MaxDepth ? type : throw new SqlException(
-        $"`{name}` is nested {Of(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
+    public static SqlType Checked(string name, SqlType type)
+    {
+        if (Of(type) > MaxDepth)
+        {
+            throw new SqlException(
+                $"`{name}` is nested {Of(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
+        }
+
+        return type;
+    }
 
     /// <summary>
     /// Limits a type that a query computes. Each query of a WITH can wrap or double the values of the one before, so the parser's limits do not
@@ -36,8 +44,13 @@ internal static class Nesting
     public static SqlType Computed(SqlType type)
     {
         var parts = 0;
-        return Fits(type, MaxComputedDepth) ? type : throw SqlError.Of(
-            SqlError.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
+        if (!Fits(type, MaxComputedDepth))
+        {
+            throw SqlError.Of(
+                SqlError.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
+        }
+
+        return type;
 
         bool Fits(SqlType part, int capacity) => capacity >= 0 && ++parts <= MaxComputedParts && part switch
         {

@@ -36,17 +36,27 @@ internal static partial class TimeTexts
 
     /// <returns>Days since 1970.</returns>
     /// <exception cref="FormatException">The string is not a valid date.</exception>
-    public static int ParseDate(string text) =>
-        text.Contains('T', StringComparison.Ordinal)
-            ? throw new FormatException($"'{text}' has a time of day, and a DATE has none.")
-            : Values.DaysOf(ParseTimestamp(text));
+    public static int ParseDate(string text)
+    {
+        if (text.Contains('T', StringComparison.Ordinal))
+        {
+            throw new FormatException($"'{text}' has a time of day, and a DATE has none.");
+        }
+
+        return Values.DaysOf(ParseTimestamp(text));
+    }
 
     /// <returns>Milliseconds since midnight.</returns>
     /// <exception cref="FormatException">The string is not a valid time of day.</exception>
-    public static int ParseTime(string text) =>
-        TimeOnly.TryParseExact(text, Times, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
-            ? (int)(time.Ticks / TimeSpan.TicksPerMillisecond)
-            : throw new FormatException($"'{text}' is no time such as 12:30:15.");
+    public static int ParseTime(string text)
+    {
+        if (!TimeOnly.TryParseExact(text, Times, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        {
+            throw new FormatException($"'{text}' is no time such as 12:30:15.");
+        }
+
+        return (int)(time.Ticks / TimeSpan.TicksPerMillisecond);
+    }
 
     /// <returns>Milliseconds since 1970.</returns>
     /// <exception cref="FormatException">The string is not a valid timestamp.</exception>

@@ -31,24 +31,29 @@ internal sealed record Lateral(IReadOnlyList<Expression> Arguments, Func<ViewNod
     /// <summary>For a subquery that reads sources.</summary>
     public static Lateral Of(ViewNode rows, Correlation correlation, ViewContext context) => new(correlation.Arguments, (left, on, keepsLeft) =>
     {
-        var (own, selectable) = (correlation.On(correlation.Arguments), (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable]);
+        var own = correlation.On(correlation.Arguments);
+        var selectable = (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable];
         if (correlation.Default is not { } results)
         {
             return new JoinStep(left, rows, [.. own, .. on], keepsLeft, keepsRight: false, context).Pairs(selectable);
         }
 
-        return keepsLeft && on.Count > 0
-            ? throw ViewContext.Unsupported("a LEFT JOIN LATERAL that has a condition and aggregates without GROUP BY", "Write ON true.")
-            : new JoinStep(left, rows, own, keepsLeft: true, keepsRight: false, context)
-                .Pairs(selectable, [.. results, .. new object?[rows.Width - results.Length]])
-                .Where(on, context);
+        if (keepsLeft && on.Count > 0)
+        {
+            throw ViewContext.Unsupported("a LEFT JOIN LATERAL that has a condition and aggregates without GROUP BY", "Write ON true.");
+        }
+
+        return new JoinStep(left, rows, own, keepsLeft: true, keepsRight: false, context)
+            .Pairs(selectable, [.. results, .. new object?[rows.Width - results.Length]])
+            .Where(on, context);
     });
 
     /// <summary>For rows that are computed from some values, and need no state.</summary>
     public static Lateral Of(Scope scope, IReadOnlyList<Expression> arguments, Func<object?[], List<object?[]>> read, ViewContext context) =>
         new(arguments, (left, on, keepsLeft) =>
         {
-            var (joins, late) = (on.FindAll(condition => !JoinedSubquery.IsIn(condition, context)), on.FindAll(c => JoinedSubquery.IsIn(c, context)));
+            var joins = on.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
+            var late = on.FindAll(c => JoinedSubquery.IsIn(c, context));
             var values = arguments.Select(argument => context.Compile(argument, left)).ToArray();
             var both = new Scope([.. left.Scope.Columns, .. scope.Columns]);
             var conditions = joins.ConvertAll(context.Functions.CreateCompiler(both).Condition);

@@ -94,7 +94,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
 
             if (left.Lateral is not null || right.Lateral is not null)
             {
-                (left, before) = (InnerJoins.Of([.. before, left], [], context), []);
+                left = InnerJoins.Of([.. before, left], [], context);
+                before = [];
             }
 
             var isInner = join.Kind is "INNER" or "CROSS";
@@ -115,9 +116,16 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     /// <summary>ksqlDB's WITHIN as a condition.</summary>
     private static IEnumerable<Expression> Within(JoinClause join, FromPart left, FromPart right)
     {
-        static ColumnReference TimeOf(FromPart side) => side.Scope.Columns.Where(column => column.Name == "ROWTIME").ToList() is [var only]
-            ? RowSteps.NameOf(only)
-            : throw ViewContext.Unsupported("WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
+        static ColumnReference TimeOf(FromPart side)
+        {
+            if (side.Scope.Columns.Where(column => column.Name == "ROWTIME").ToList() is not [var only])
+            {
+                throw ViewContext.Unsupported("WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
+            }
+
+            return RowSteps.NameOf(only);
+        }
+
         Binary Shifted(string sign, TimeSpan by) => new(sign, TimeOf(left), new Literal((long)by.TotalMilliseconds));
         return join is { Before: { } earlier, After: { } later } ? [new Between(TimeOf(right), Shifted("-", earlier), Shifted("+", later))] : [];
     }
@@ -162,9 +170,12 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             return FromPart.Of(Named(view.Node.Renamed(view.Node.Scope.Columns, view.Node.Selectable, [.. facts]), name, reference), context);
         }
 
-        return context.Functions.Dialect.FindSystemTable(reference) is null
-            ? FromPart.Of(Named(SourceStep.Of(context.Find(reference), name, context), name, reference), context)
-            : throw ViewContext.Unsupported($"the system table {reference.Name}", "Ask such a query once.");
+        if (context.Functions.Dialect.FindSystemTable(reference) is not null)
+        {
+            throw ViewContext.Unsupported($"the system table {reference.Name}", "Ask such a query once.");
+        }
+
+        return FromPart.Of(Named(SourceStep.Of(context.Find(reference), name, context), name, reference), context);
     }
 
     private Relation Named(Relation rows, string name, SourceReference reference) =>

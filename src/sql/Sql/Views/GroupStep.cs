@@ -89,7 +89,8 @@ internal sealed class GroupStep
             _context.RejectRelativeTimes(argument, input.Scope);
         }
 
-        var (functions, slot) = (_context.Functions, SlotOf(index, input, _context));
+        var functions = _context.Functions;
+        var slot = SlotOf(index, input, _context);
         var filter = call.Filter is null ? null : _context.Compile(call.Filter, input, isCondition: true).Compiled;
         if (call.OrderBy.Count == 0)
         {
@@ -153,7 +154,8 @@ internal sealed class GroupStep
 
         var timeOf = ViewPlanner.Describe(input).TimeFor("WINDOW");
         int[] times = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
-        var (sizeMs, advanceMs) = ((long)window.Size.TotalMilliseconds, (long)window.Advance.TotalMilliseconds);
+        var sizeMs = (long)window.Size.TotalMilliseconds;
+        var advanceMs = (long)window.Advance.TotalMilliseconds;
         var fact = new ColumnFact(_context.Shifted(times.Min(column => input.Facts[column].SlackMs), sizeMs));
         var rows = input.Expand(
             $"Assign {window.Kind} windows",

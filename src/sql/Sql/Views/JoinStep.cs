@@ -30,7 +30,8 @@ internal sealed class JoinStep
             Build = (_, _) => throw new InvalidOperationException("This step only names the columns of a condition."),
         };
         _detail = PlanText.List("on", on, both);
-        var (equal, others) = (new List<(RowValue Left, RowValue Right)>(), new List<Expression>());
+        var equal = new List<(RowValue Left, RowValue Right)>();
+        var others = new List<Expression>();
         foreach (var condition in on)
         {
             if (HashJoin.SidesOf(condition, left.Scope, right.Scope) is var (first, second)
@@ -73,8 +74,10 @@ internal sealed class JoinStep
     /// <param name="noRight">The right columns of a left row without a partner; null for nulls.</param>
     public ViewNode Pairs(IReadOnlyList<ScopeColumn> selectable, object?[]? noRight = null)
     {
-        var (left, right) = (_left, _right);
-        var (noLeft, kind) = (new object?[left.Width], left.IsKept ? right.IsKept ? "Full" : "Left" : right.IsKept ? "Right" : "Inner");
+        var left = _left;
+        var right = _right;
+        var noLeft = new object?[left.Width];
+        var kind = left.IsKept ? right.IsKept ? "Full" : "Left" : right.IsKept ? "Right" : "Inner";
         noRight ??= new object?[right.Width];
         return new ViewNode($"{kind} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
@@ -171,7 +174,8 @@ internal sealed class JoinStep
     private List<UniqueKey> KeysOfPairs()
     {
         static bool IsUnique(Side side) => side.Node.Keys.Any(key => key.Columns.All(side.Key.Contains));
-        var (left, right) = (KeysOf(_left, 0).ToList(), KeysOf(_right, _left.Width).ToList());
+        var left = KeysOf(_left, 0).ToList();
+        var right = KeysOf(_right, _left.Width).ToList();
         return
         [
             .. IsUnique(_right) && !_right.IsKept ? left : [],

@@ -71,7 +71,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
 
     private (ViewNode, Expression) Join(ViewNode input, List<Expression> arguments, bool isCondition)
     {
-        var (on, inner) = (correlation.On(arguments), Hidden(rows, rows.Selectable.Count));
+        var on = correlation.On(arguments);
+        var inner = Hidden(rows, rows.Selectable.Count);
         if (kind == SubQueryKind.Exists)
         {
             return correlation.Default is null ? Exists(input, inner, on) : (input, new Literal(true));

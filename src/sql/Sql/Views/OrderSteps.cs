@@ -32,7 +32,8 @@ internal sealed class OrderSteps(ViewContext context)
     {
         var (input, _) = all.WithColumns(Array.Empty<RowValue>(), context);
         input.Need(key.Concat(sorts.Select(sort => sort.Column)));
-        var (closing, order) = (context.ClosingOf(input, key), new RowOrder(sorts, context.Functions.Dialect.Compare));
+        var closing = context.ClosingOf(input, key);
+        var order = new RowOrder(sorts, context.Functions.Dialect.Compare);
         UniqueKey[] own = ranking != Ranking.RowNumber ? [] : [new UniqueKey(limit == 1 ? key : [.. key, input.Width], IsEnforced: true)];
         return new ViewNode($"Top {limit}{detail}", [.. input.Scope.Columns, context.NewColumn(SqlType.Bigint)], input)
         {
@@ -63,12 +64,14 @@ internal sealed class OrderSteps(ViewContext context)
 
         // Only the last step may leave rows out, because the others have to see them all.
         var top = ranks.FindIndex(rank => rank is not null && context.Ranks.LimitOf(rank) is not null);
-        var (results, scope) = (new int[calls.Count], input.Scope);
+        var results = new int[calls.Count];
+        var scope = input.Scope;
         var byWindow = Enumerable.Range(0, calls.Count).OrderBy(index => index == top)
             .GroupBy(index => index == top ? "" : scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }));
         foreach (var same in byWindow)
         {
-            var (indexes, over) = (same.ToList(), calls[same.First()].Over!);
+            var indexes = same.ToList();
+            var over = calls[same.First()].Over!;
             var detail = PlanText.List("per", over.PartitionBy, input) + PlanText.List("by", over.OrderBy.Select(by => by.Value), input);
             (input, var key) = input.WithColumns([.. correlated, .. over.PartitionBy], context);
             (input, var sorted) = input.WithColumns(over.OrderBy.Select(by => by.Value), context);

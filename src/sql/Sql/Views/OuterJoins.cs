@@ -9,7 +9,8 @@ internal static class OuterJoins
     /// <param name="kind">As in <see cref="JoinClause"/>.</param>
     public static FromPart Of(FromPart left, FromPart right, string kind, List<Expression> on, ViewContext context)
     {
-        var (keepsLeft, keepsRight) = (kind is "LEFT" or "OUTER", kind is "RIGHT" or "OUTER");
+        var keepsLeft = kind is "LEFT" or "OUTER";
+        var keepsRight = kind is "RIGHT" or "OUTER";
         var lateral = right.IsConstant && keepsRight ? null : right.Lateral;
         List<ScopeColumn> selectable = [.. left.Selectable, .. right.Selectable];
         return new FromPart(new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), selectable, conditions =>
@@ -17,7 +18,8 @@ internal static class OuterJoins
             // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
             List<Expression> Of(FromPart side, bool isKept, bool isPadded) =>
                 [.. isPadded ? [] : conditions.FindAll(side.Decides), .. isKept ? [] : on.FindAll(side.Decides)];
-            var (ofLeft, ofRight) = (Of(left, keepsLeft, keepsRight), lateral is null ? Of(right, keepsRight, keepsLeft) : []);
+            var ofLeft = Of(left, keepsLeft, keepsRight);
+            var ofRight = lateral is null ? Of(right, keepsRight, keepsLeft) : [];
             List<Expression> Rest(List<Expression> all) =>
                 all.FindAll(condition => !ofLeft.Concat(ofRight).Contains(condition, ReferenceEqualityComparer.Instance));
             var rows = lateral is null
@@ -50,7 +52,8 @@ internal static class OuterJoins
             var rows = join.Plan(conditions.FindAll(join.Decides));
             var values = pairs.Select(pair =>
             {
-                var (first, second) = (context.Compile(RowSteps.NameOf(pair.Left), rows), context.Compile(RowSteps.NameOf(pair.Right), rows));
+                var first = context.Compile(RowSteps.NameOf(pair.Left), rows);
+                var second = context.Compile(RowSteps.NameOf(pair.Right), rows);
                 var (type, both) = Unify(first.Compiled, second.Compiled);
                 return clause.Kind switch
                 {

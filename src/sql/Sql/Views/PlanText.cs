@@ -29,7 +29,8 @@ internal static class PlanText
     /// <summary>A line for each step, indented below the step that reads it.</summary>
     public static List<string> Lines(ViewNode root)
     {
-        var (lines, seen) = (new List<string>(), new HashSet<ViewNode>());
+        var lines = new List<string>();
+        var seen = new HashSet<ViewNode>();
         Add(root, 0);
         return lines;
 
@@ -51,7 +52,8 @@ internal static class PlanText
 
     public static List<string> Warnings(ViewNode root)
     {
-        var (warnings, seen) = (new List<string>(), new HashSet<ViewNode> { root });
+        var warnings = new List<string>();
+        var seen = new HashSet<ViewNode> { root };
         for (var waiting = new Stack<ViewNode>([root]); waiting.TryPop(out var node);)
         {
             warnings.AddRange(node.Warning is { } warning && !warnings.Contains(warning) ? [warning] : []);

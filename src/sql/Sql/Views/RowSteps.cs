@@ -15,7 +15,8 @@ internal static class RowSteps
     public static ViewNode Select(
         this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items, IReadOnlyList<ScopeColumn>? selectable)
     {
-        var (columns, values) = (items.Select(item => item.Column).ToList(), items.Select(item => item.Value).ToArray());
+        var columns = items.Select(item => item.Column).ToList();
+        var values = items.Select(item => item.Value).ToArray();
         int PlaceOf(int column) => Array.FindIndex(values, value => value.Column == column);
         return new ViewNode(null, columns, input)
         {

@@ -151,9 +151,15 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
         values.Sorted(slot.Multiset, _format, ByBytes).Add(arguments, count);
     }
 
-    public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count > 1
-        ? throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.")
-        : values?.Sorted(slot.Multiset, _format, ByBytes).Ascending.FirstOrDefault().Row?[0];
+    public override object? Result(in AggregateCell cell, GroupValues? values)
+    {
+        if (cell.Count > 1)
+        {
+            throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
+        }
+
+        return values?.Sorted(slot.Multiset, _format, ByBytes).Ascending.FirstOrDefault().Row?[0];
+    }
 }
 
 /// <summary>A function of ksqlDB's dialect or of a user, with the state that it has in persistent queries.</summary>

@@ -40,7 +40,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         rows = _orders.Windows(rows, values, values[^carried.Count..]);
         rows = Sets(rows, values);
         rows = JoinedSubquery.Join(rows, values, context);
-        var (count, computed) = (results.Items.Count, rows);
+        var count = results.Items.Count;
+        var computed = rows;
         var compiled = values.ConvertAll(value => context.Compile(value, computed));
         List<ScopeColumn> shown = [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
         List<ScopeColumn> hidden = [.. carried.Select(value => value.Column)];

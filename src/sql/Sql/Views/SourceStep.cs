@@ -19,7 +19,8 @@ internal static class SourceStep
         }
 
         var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
-        var (rowTime, keys) = (rows.Selectable.Count, FirstValueOf(source));
+        var rowTime = rows.Selectable.Count;
+        var keys = FirstValueOf(source);
         var timeColumn = source.TimeColumn is null ? null : context.Functions.Dialect.NameOf(source.TimeColumn);
         bool FollowsTime(ScopeColumn column, int index) =>
             !source.IsTable && (index == rowTime || (column.Name == timeColumn && column.Type != SqlType.String));
@@ -35,7 +36,8 @@ internal static class SourceStep
             State = source.IsTable ? "the current rows" : null,
             Build = (topology, node) =>
             {
-                var (format, partitions) = (topology.FormatOf(node), context.Options.Partitions(source.Topic));
+                var format = topology.FormatOf(node);
+                var partitions = context.Options.Partitions(source.Topic);
                 var (records, index) = topology.Read(source);
                 var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
                 if (source.IsTable)
@@ -104,7 +106,8 @@ internal static class SourceStep
 
         private object?[] ReadKey(in Record<byte[], DecodedValue[]> record, object?[] row)
         {
-            var (bytes, count) = (record.Key ?? [], source.Keys.Count);
+            var bytes = record.Key ?? [];
+            var count = source.Keys.Count;
             if (source.Window is { } window)
             {
                 var windowed = WindowedKey.Read(bytes, window);

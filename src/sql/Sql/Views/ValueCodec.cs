@@ -38,7 +38,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
 
     public static long ReadNumber(ref ReadOnlySpan<byte> from)
     {
-        var (bits, length) = (0UL, 0);
+        var bits = 0UL;
+        var length = 0;
         do
         {
             bits |= (ulong)(from[length] & 0x7F) << (7 * length);
@@ -109,7 +110,9 @@ internal sealed class ValueCodec(IViewDialect dialect)
             case Tag.Bytes:
                 return ReadBytes(ref from).ToArray();
             case Tag.Decimal:
-                var (flags, low, high) = (ReadNumber(ref from), ReadNumber(ref from), ReadNumber(ref from));
+                var flags = ReadNumber(ref from);
+                var low = ReadNumber(ref from);
+                var high = ReadNumber(ref from);
                 return new decimal((int)low, (int)(low >> 32), (int)high, flags % 2 == 1, (byte)(flags / 2));
             case Tag.WideDecimal:
                 var scale = (int)ReadNumber(ref from);
@@ -121,7 +124,12 @@ internal sealed class ValueCodec(IViewDialect dialect)
             case Tag.Map:
                 return ReadItems(ref from).Chunk(2).ToDictionary(entry => entry[0]!, entry => entry[1]);
             default:
-                return tag == Tag.OfDialect ? dialect.Read(ref from) : throw new InvalidDataException($"{tag} is no tag of a value.");
+                if (tag != Tag.OfDialect)
+                {
+                    throw new InvalidDataException($"{tag} is no tag of a value.");
+                }
+
+                return dialect.Read(ref from);
         }
     }
 
@@ -141,7 +149,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
 
     private static int Put(long number, Span<byte> to)
     {
-        var (rest, length) = ((ulong)((number << 1) ^ (number >> 63)), 0);
+        var rest = (ulong)((number << 1) ^ (number >> 63));
+        var length = 0;
         for (; rest > 0x7F; rest >>= 7)
         {
             to[length++] = (byte)(rest | 0x80);

@@ -25,7 +25,11 @@ internal sealed class ViewNode
     public ViewNode(string? title, IReadOnlyList<ScopeColumn> columns, params ViewNode[] inputs)
     {
         StatementBudget.Step(Sizes.PlanStep + ((long)Sizes.Entry * columns.Count));
-        (Title, Scope, Selectable, Inputs, _needed) = (title, new Scope(columns), columns, inputs, new bool[columns.Count]);
+        Title = title;
+        Scope = new Scope(columns);
+        Selectable = columns;
+        Inputs = inputs;
+        _needed = new bool[columns.Count];
         Facts = new ColumnFact[columns.Count];
         IsAppendOnly = Array.TrueForAll(inputs, input => input.IsAppendOnly);
         Grows = Array.Exists(inputs, input => input.Grows);

@@ -35,12 +35,14 @@ internal sealed class ViewPlan
     private ViewPlan(ViewNode results, ViewContext context)
     {
         var key = results.IsAppendOnly ? null : results.Keys.Where(unique => IsStorable(unique, results, context)).MaxBy(unique => unique.IsEnforced);
-        (_context, _key) = (context, [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()]);
+        _context = context;
+        _key = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
         _values = [.. Enumerable.Range(0, results.Width).Except(_key)];
         _root = key is { IsEnforced: false } ? new OrderSteps(context).First(results, _key, null) : results;
         _root.Need(Enumerable.Range(0, results.Width));
         Column ColumnOf(int index) => new(results.Selectable[index].Label ?? results.Selectable[index].Name, results.Selectable[index].Type);
-        (Keys, Values) = ([.. _key.Select(ColumnOf)], [.. _values.Select(ColumnOf)]);
+        Keys = [.. _key.Select(ColumnOf)];
+        Values = [.. _values.Select(ColumnOf)];
     }
 
     /// <summary>False if rows are only ever added, so that the result is a stream without keys.</summary>
@@ -74,7 +76,8 @@ internal sealed class ViewPlan
         functions = functions.With(functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal)).ToDictionary())
             .With(functions.Dialect);
         Validate(query, functions, find);
-        var (run, ranks) = (Run.Create(new NoTopics(), functions), new RankLimits());
+        var run = Run.Create(new NoTopics(), functions);
+        var ranks = new RankLimits();
         try
         {
             var context = new ViewContext(functions, find, options, run, ranks);
@@ -87,9 +90,12 @@ internal sealed class ViewPlan
 
             // Only subqueries that read no source have anything to begin, so this does not block.
             run.BeginAsync(CancellationToken.None).GetAwaiter().GetResult();
-            return context.Sources.Count > 0
-                ? new ViewPlan(results, context)
-                : throw SqlError.Of(SqlError.FeatureNotSupported, "The query reads no stream or table, so nothing could change it. Ask it once.");
+            if (context.Sources.Count <= 0)
+            {
+                throw SqlError.Of(SqlError.FeatureNotSupported, "The query reads no stream or table, so nothing could change it. Ask it once.");
+            }
+
+            return new ViewPlan(results, context);
         }
         finally
         {
@@ -119,7 +125,8 @@ internal sealed class ViewPlan
 
         if (_key.Length == 0)
         {
-            var (format, closing) = (topology.FormatOf(_root), _context.ClosingOf(_root, _values));
+            var format = topology.FormatOf(_root);
+            var closing = _context.ClosingOf(_root, _values);
             object?[] Numbered(object?[] row, long copy) => [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashOf(row, format)}-{copy}")];
             return rows.NumberCopies(Numbered, format, closing is null ? null : row => closing.At(new RowKey(row, _values)))
                 .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())

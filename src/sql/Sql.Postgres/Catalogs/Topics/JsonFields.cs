@@ -23,7 +23,8 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
             return [];
         }
 
-        var (fields, next) = (new List<Field>(), 0);
+        var fields = new List<Field>();
+        var next = 0;
         var json = new Utf8JsonReader(data, Options);
         try
         {

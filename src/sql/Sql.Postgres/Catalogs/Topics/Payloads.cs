@@ -122,7 +122,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
             return null;
         }
 
-        var (schema, message) = (registered.Schema, frame!.MessageIndexes);
+        var schema = registered.Schema;
+        var message = frame!.MessageIndexes;
         var key = (frame.Id, frame.Guid, string.Join(',', message));
         if (!_codecs.TryGetValue(key, out var codecs))
         {

@@ -19,7 +19,9 @@ internal sealed class TopicColumns
 
     public TopicColumns(string topic, TopicGuess guess, IReadOnlyList<(string Name, SqlType Type)> fields, SqlType key, SqlType value)
     {
-        (_topic, _guess, _fields) = (topic, guess, fields);
+        _topic = topic;
+        _guess = guess;
+        _fields = fields;
         CatalogColumn[] parts =
         [
             new("_key", key) { Comment = "The key of the record" },
@@ -97,7 +99,9 @@ internal sealed class TopicColumns
 
         public Decoder(TopicColumns columns, ISchemaRegistry? registry, IReadOnlyList<bool> needed)
         {
-            (_columns, _registry, _needed) = (columns, registry, needed);
+            _columns = columns;
+            _registry = registry;
+            _needed = needed;
             _positions = columns._fields.Index().Where(field => needed[field.Index]).ToDictionary(field => field.Item.Name, field => field.Index);
             _payloads = new Payloads(registry, _positions.Keys);
         }

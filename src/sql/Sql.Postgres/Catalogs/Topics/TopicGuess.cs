@@ -21,7 +21,9 @@ internal sealed class TopicGuess
 
     public void Learn(in StoredRecord record, Payloads payloads)
     {
-        var (fields, isKeyBinary, isValueBinary) = (new List<Field>(), false, false);
+        var fields = new List<Field>();
+        var isKeyBinary = false;
+        var isValueBinary = false;
         try
         {
             isKeyBinary = record.Key is not null && payloads.TextOf(record.Key) is null;

@@ -187,7 +187,8 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
             object? value = null;
             while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
             {
-                var (isKey, isValue) = (json.ValueTextEquals(JsonSchemaNames.Key), json.ValueTextEquals(JsonSchemaNames.Value));
+                var isKey = json.ValueTextEquals(JsonSchemaNames.Key);
+                var isValue = json.ValueTextEquals(JsonSchemaNames.Value);
                 json.Read();
                 if (isKey)
                 {
@@ -206,7 +207,12 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
             map[key ?? throw new FormatException("An entry of the map has no key.")] = value;
         }
 
-        return json.TokenType == JsonTokenType.EndArray ? map : throw new FormatException("An entry of the map is no object with a key and a value.");
+        if (json.TokenType != JsonTokenType.EndArray)
+        {
+            throw new FormatException("An entry of the map is no object with a key and a value.");
+        }
+
+        return map;
     }
 
     /// <param name="json">A copy of the reader, so it may be advanced.</param>

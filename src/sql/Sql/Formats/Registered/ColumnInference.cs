@@ -108,11 +108,14 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
 
         var columns = ColumnsOf(place, registered, isBare);
-        return !place.IsKey || columns.Count == 1
-            ? columns
-            : throw new SqlException(
+        if (place.IsKey && columns.Count != 1)
+        {
+            throw new SqlException(
                 $"The key schema of the topic {place.Topic} has several fields, and only one can be taken as a key column. List the key columns in "
                     + "the statement.");
+        }
+
+        return columns;
     }
 
     private static ParsedSchema Find(SchemaLocation place, string format)
@@ -135,7 +138,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             throw new SqlException($"The {place.Part} schema of the topic {place.Topic} cannot be fetched from the registry: {e.Message}", e);
         }
 
-        var (expected, actual) = (SchemaBasedFormat.FormatOf(format), registered.Schema.Format);
+        var expected = SchemaBasedFormat.FormatOf(format);
+        var actual = registered.Schema.Format;
         return actual == expected ? registered.Schema : throw new SqlException(
             $"The registered {place.Part} schema is of another kind than the statement says. Write "
                 + $"{place.Part.ToUpperInvariant()}_FORMAT='{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");

@@ -34,7 +34,8 @@ internal sealed class ProtoDefinition(string? nulls)
     /// <summary>Writes a message. The nested messages that its fields need follow the fields.</summary>
     private string MessageOf(string name, IReadOnlyList<(string Name, SqlType Type)> fields)
     {
-        var (declarations, inner) = (new StringBuilder(), new StringBuilder());
+        var declarations = new StringBuilder();
+        var inner = new StringBuilder();
         for (var i = 0; i < fields.Count; i++)
         {
             var (field, type) = fields[i];

@@ -24,7 +24,8 @@ internal sealed class SchemaBasedFormat : RowFormat
     public SchemaBasedFormat(string name, IReadOnlyList<Column> columns, bool isWrapped, SchemaLocation place)
         : base(columns)
     {
-        (_name, _place) = (name, place);
+        _name = name;
+        _place = place;
         if (IsRegistered)
         {
             place.Required(name);

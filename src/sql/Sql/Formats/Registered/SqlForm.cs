@@ -19,9 +19,12 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     public static int ChosenOf(object?[] choice)
     {
         var chosen = Array.FindIndex(choice, item => item is not null);
-        return chosen == Array.FindLastIndex(choice, item => item is not null)
-            ? chosen
-            : throw new FormatException("A union holds one of its types. Set only one field of its STRUCT.");
+        if (chosen != Array.FindLastIndex(choice, item => item is not null))
+        {
+            throw new FormatException("A union holds one of its types. Set only one field of its STRUCT.");
+        }
+
+        return chosen;
     }
 
     public override object OfFields(DataType type, object?[] fields) => fields;
@@ -42,7 +45,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override bool TryGetChoice(DataType type, object value, out string? name, out object? chosen)
     {
-        (name, chosen) = (null, null);
+        name = null;
+        chosen = null;
         if (type.Kind != DataKind.Choice || value is not object?[] choice)
         {
             return false;
@@ -58,7 +62,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override DataKind? FindTime(DataType type, object value, out long number, out int ticks)
     {
-        (number, ticks) = (value as long? ?? value as int? ?? 0, 0);
+        number = value as long? ?? value as int? ?? 0;
+        ticks = 0;
         return value is int or long && type.Kind is DataKind.Date or DataKind.Time or DataKind.Timestamp ? type.Kind : null;
     }
 

@@ -44,7 +44,12 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
 
         var first = place.Settings.Version is { } version && version != newest.Version ? place.FindVersion(version) : null;
         var found = first is not null && Yields(first) ? first : isNewest ? newest : OlderThan(newest).FirstOrDefault(Yields);
-        return found is not null && hasRules ? throw Bypasses(newest) : found;
+        if (found is not null && hasRules)
+        {
+            throw Bypasses(newest);
+        }
+
+        return found;
     }
 
     /// <summary>Whether a schema has a field of the same type for each column.</summary>

@@ -101,7 +101,8 @@ internal static class AggregateReader
     {
         private readonly Func<object?, object?>[] _readers = [.. types.Select((type, index) =>
         {
-            var (wanted, read) = (NetTypes.Of(type), NetTypes.Reader(type));
+            var wanted = NetTypes.Of(type);
+            var read = NetTypes.Reader(type);
             var cast = FunctionReader.HasAnyDecimal(wanted) ? null : Casts.Find(given[index], wanted);
             return cast is null ? read : value => read(value is null ? null : cast(value));
         })];

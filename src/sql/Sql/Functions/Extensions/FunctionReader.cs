@@ -21,7 +21,8 @@ internal static class FunctionReader
         var nulls = new NullabilityInfoContext();
         List<Argument> arguments = [.. parameters.Select((parameter, index) =>
         {
-            var (type, info) = (parameter.ParameterType, nulls.Create(parameter));
+            var type = parameter.ParameterType;
+            var info = nulls.Create(parameter);
             (type, info) = isVariadic && index == parameters.Length - 1 ? (type.GetElementType()!, info.ElementType!) : (type, info);
             return new Argument(
                 NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),

@@ -95,8 +95,11 @@ internal static class NetTypes
 
         if (IsOneOf(type, Maps))
         {
-            var (keyType, valueType) = (type.GenericTypeArguments[0], type.GenericTypeArguments[1]);
-            var (key, item, kind) = (Reader(keyType), Reader(valueType), typeof(Dictionary<,>).MakeGenericType(keyType, valueType));
+            var keyType = type.GenericTypeArguments[0];
+            var valueType = type.GenericTypeArguments[1];
+            var key = Reader(keyType);
+            var item = Reader(valueType);
+            var kind = typeof(Dictionary<,>).MakeGenericType(keyType, valueType);
             return OrNull(value =>
             {
                 var map = (IDictionary)Activator.CreateInstance(kind)!;
@@ -136,8 +139,15 @@ internal static class NetTypes
     private static Func<object?, object?> OrNull(Func<object, object> read) => value => value is null ? null : read(value);
 
     /// <exception cref="ArgumentException">The type is not nullable.</exception>
-    private static object? NoNull(Type type) =>
-        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? throw new ArgumentException($"A {type.Name} cannot be null.") : null;
+    private static object? NoNull(Type type)
+    {
+        if (type.IsValueType && Nullable.GetUnderlyingType(type) is null)
+        {
+            throw new ArgumentException($"A {type.Name} cannot be null.");
+        }
+
+        return null;
+    }
 
     private static Type? ItemOf(Type type) =>
         type is { IsArray: true } ? type.GetElementType() : IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
@@ -154,9 +164,12 @@ internal static class NetTypes
             var constructor = type.GetConstructors().MaxBy(info => info.GetParameters().Length);
             var parameters = type.IsPrimitive || type.IsAbstract ? [] : constructor?.GetParameters() ?? [];
             var getters = parameters.Select(parameter => Getter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
-            return parameters.Length > 0 && getters.Length == parameters.Length
-                ? new Fields(constructor!, parameters, getters)
-                : throw new NotSupportedException($"{type} stands for no type of SQL.");
+            if (parameters.Length <= 0 || getters.Length != parameters.Length)
+            {
+                throw new NotSupportedException($"{type} stands for no type of SQL.");
+            }
+
+            return new Fields(constructor!, parameters, getters);
         }
 
         public IEnumerable<object?> Read(object value) => Getters.Select(getter => getter(value));
