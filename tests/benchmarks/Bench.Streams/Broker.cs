@@ -12,8 +12,13 @@ internal sealed class Broker : IAsyncDisposable
 
     private readonly Process _process;
 
-    private Broker(string name, string address, Process process) =>
-        (Name, Address, _process, Client) = (name, address, process, MilenaClient.Connect(address));
+    private Broker(string name, string address, Process process)
+    {
+        Name = name;
+        Address = address;
+        _process = process;
+        Client = MilenaClient.Connect(address);
+    }
 
     public string Name { get; }
 
@@ -33,8 +38,10 @@ internal sealed class Broker : IAsyncDisposable
 
     public static async Task<Broker> StartKafkaAsync(string libraries, string folder)
     {
-        var (address, controller) = (FreeAddress(), FreeAddress());
-        var (settings, log) = (Path.Combine(folder, "kafka.properties"), Path.Combine(folder, "kafka.log"));
+        var address = FreeAddress();
+        var controller = FreeAddress();
+        var settings = Path.Combine(folder, "kafka.properties");
+        var log = Path.Combine(folder, "kafka.log");
         await File.WriteAllLinesAsync(settings,
         [
             "process.roles=broker,controller", "node.id=1", $"controller.quorum.voters=1@{controller}", "controller.listener.names=CONTROLLER",
@@ -45,9 +52,12 @@ internal sealed class Broker : IAsyncDisposable
         string[] java = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-cp", Path.Combine(libraries, "*")];
         using var format = Start(log, "java", [.. java, "kafka.tools.StorageTool", "format", "-t", "YmVuY2gtc3RyZWFtcy0wMQ", "-c", settings]);
         await format.WaitForExitAsync();
-        return format.ExitCode == 0
-            ? new Broker("Kafka", address, Start(log, "java", [.. java, "kafka.Kafka", settings]))
-            : throw new InvalidOperationException($"Kafka's folder cannot be formatted: {await File.ReadAllTextAsync(log)}");
+        if (format.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"Kafka's folder cannot be formatted: {await File.ReadAllTextAsync(log)}");
+        }
+
+        return new Broker("Kafka", address, Start(log, "java", [.. java, "kafka.Kafka", settings]));
     }
 
     public async ValueTask DisposeAsync()

@@ -55,7 +55,8 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         using var kafka = Wants("libraries", "kafka") ? Library.StartKafka(Needed("kafka-libs"), _folder, row, isInMemory, isOnce) : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
-        var (small, smallName) = (row.Times(row.IsRestore ? 0.05 : 0.5), $"{row.Name}-warm");
+        var small = row.Times(row.IsRestore ? 0.05 : 0.5);
+        var smallName = $"{row.Name}-warm";
         await Task.WhenAll([FillAsync(_brokers[0], small, smallName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
         foreach (var library in libraries)
         {

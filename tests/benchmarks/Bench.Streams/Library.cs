@@ -43,7 +43,8 @@ internal sealed class Library(string name, Process process) : IDisposable
     /// <param name="isChecked">Whether to read the output for <see cref="Pass.Result"/>.</param>
     public async Task<Pass> ProcessAsync(Broker broker, Row row, string input, string folder, bool isChecked)
     {
-        var (application, records) = ($"{input}-{Guid.NewGuid():N}", row.Records + row.Others);
+        var application = $"{input}-{Guid.NewGuid():N}";
+        var records = row.Records + row.Others;
         await broker.Client.Admin.CreateTopicAsync($"{application}-out", Topics.Partitions);
         var pass = await RunAsync($"{broker.Address} {application} {input} {records} {folder}", async cancellationToken =>
         {
@@ -87,10 +88,12 @@ internal sealed class Library(string name, Process process) : IDisposable
         using var timeout = new CancellationTokenSource(Timeout);
         await process.StandardInput.WriteLineAsync(line);
         await ExpectAsync("begun", timeout.Token);
-        var (begun, before) = (Stopwatch.GetTimestamp(), ProcessorTime());
+        var begun = Stopwatch.GetTimestamp();
+        var before = ProcessorTime();
         await ExpectAsync("done", timeout.Token);
         await finish(timeout.Token);
-        var (time, used) = (Stopwatch.GetElapsedTime(begun), ProcessorTime() - before);
+        var time = Stopwatch.GetElapsedTime(begun);
+        var used = ProcessorTime() - before;
         var closed = await ExpectAsync("closed", timeout.Token);
         return new Pass(time, used, long.Parse(closed[2], null), $"a store with the checksum {closed[1]}");
     }
@@ -106,7 +109,8 @@ internal sealed class Library(string name, Process process) : IDisposable
     {
         while (await process.StandardOutput.ReadLineAsync(cancellationToken) is { } line)
         {
-            if (line.Split(' ') is var words && words[0] == word) return words;
+            var words = line.Split(' ');
+            if (words[0] == word) return words;
             await Console.Error.WriteLineAsync(line);
         }
 

@@ -19,8 +19,11 @@ internal static class Passes
     {
         while (Console.ReadLine()?.Split(' ', 5) is [var address, var application, var input, var count, var folder])
         {
-            var (records, seen, checksum) = (int.Parse(count, null), 0, 0L);
-            var (allocated, done) = (GC.GetTotalAllocatedBytes(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            var records = int.Parse(count, null);
+            var seen = 0;
+            var checksum = 0L;
+            var allocated = GC.GetTotalAllocatedBytes();
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var builder = Build(topology, input, $"{application}-out", (_, _) =>
             {
                 if (seen++ == 0) Console.WriteLine("begun");

@@ -58,20 +58,23 @@ internal static class SqlComparison
             await MeasureAsync(client, byHand, records);
             await MeasureAsync(client, queries[name], records);
             var expected = await Topics.SummarizeAsync(client, $"{name}-hand", isTable: false);
-            if (await Topics.SummarizeAsync(client, $"{name}-sql", isTable: false) is var found && found != expected)
+            var found = await Topics.SummarizeAsync(client, $"{name}-sql", isTable: false);
+            if (found != expected)
             {
                 Console.WriteLine($"DIFFERENT: {name} has {expected} by hand, and {found} in SQL");
                 return 1;
             }
 
-            var (hand, sql) = (new List<double>(), new List<double>());
+            var hand = new List<double>();
+            var sql = new List<double>();
             for (var turn = 0; turn < Turns; turn++)
             {
                 hand.Add(await MeasureAsync(client, byHand, records));
                 sql.Add(await MeasureAsync(client, queries[name], records));
             }
 
-            var (ofHand, ofSql) = (hand.Order().ElementAt(Turns / 2), sql.Order().ElementAt(Turns / 2));
+            var ofHand = hand.Order().ElementAt(Turns / 2);
+            var ofSql = sql.Order().ElementAt(Turns / 2);
             Console.WriteLine(string.Format(CultureInfo.InvariantCulture, Columns, name, ofHand, ofSql, ofHand / ofSql, expected));
         }
 

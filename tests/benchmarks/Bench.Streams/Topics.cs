@@ -18,7 +18,8 @@ internal static class Topics
     {
         await client.Admin.CreateTopicAsync(input, Partitions);
         await client.Admin.CreateTopicAsync($"{input}-others", Partitions);
-        var (random, isTable) = (new Random(1), row.Topology == "table-join");
+        var random = new Random(1);
+        var isTable = row.Topology == "table-join";
         for (var i = 0; i < row.Others; i++)
         {
             // A table has every key before the stream begins.

@@ -194,8 +194,14 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
     {
         var argument = arguments[position];
         if (!argument.StartsWith("--", StringComparison.Ordinal)) throw Wrong($"'{argument}' is no option.");
-        if (argument.IndexOf('=') is var equals and > 0) return (argument[..equals], argument[(equals + 1)..]);
-        return ++position < arguments.Count ? (argument, arguments[position]) : throw Wrong($"The option {argument} needs a value.");
+        var equals = argument.IndexOf('=');
+        if (equals > 0) return (argument[..equals], argument[(equals + 1)..]);
+        if (++position >= arguments.Count)
+        {
+            throw Wrong($"The option {argument} needs a value.");
+        }
+
+        return (argument, arguments[position]);
     }
 
     private static string Addresses(string value)
@@ -234,20 +240,31 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     internal static TimeSpan Seconds(string name, string value, double min) => TimeSpan.FromSeconds(Number(name, value, min, MaxSeconds));
 
-    internal static int Integer(string name, string value, int min, int max) =>
-        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
-            ? number
-            : throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+    internal static int Integer(string name, string value, int min, int max)
+    {
+        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        {
+            throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+        }
+
+        return number;
+    }
 
     internal static double Number(string name, string value, double min, double max) =>
         double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw Wrong(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
 
-    private static KeyValuePair<string, string> Assignment(string text) =>
-        text.IndexOf('=') is var equals and > 0
-            ? new(text[..equals].Trim(), text[(equals + 1)..].Trim())
-            : throw Wrong($"--set takes KEY=VALUE, not '{text}'.");
+    private static KeyValuePair<string, string> Assignment(string text)
+    {
+        var equals = text.IndexOf('=');
+        if (equals <= 0)
+        {
+            throw Wrong($"--set takes KEY=VALUE, not '{text}'.");
+        }
+
+        return new(text[..equals].Trim(), text[(equals + 1)..].Trim());
+    }
 
     internal static BenchException Wrong(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
 }

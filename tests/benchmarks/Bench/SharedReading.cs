@@ -78,11 +78,14 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
         var start = Clock.GetTimestamp();
         await Task.WhenAll(members.Select(member => Task.Run(() => ReadAsync(member), stop)));
         var elapsed = Clock.GetElapsedTime(start);
-        return records >= written || elapsed >= limit
-            ? (records, elapsed)
-            : throw new BenchException(
+        if (records < written && elapsed < limit)
+        {
+            throw new BenchException(
                 $"Of {written} records the share group was given only {records}, and none within {options.Timeout.TotalSeconds:0.#} s more.",
                 BenchException.Failed);
+        }
+
+        return (records, elapsed);
 
         async Task ReadAsync(ShareConsumer<byte[], byte[]> member)
         {

@@ -46,7 +46,8 @@ internal sealed class TopicReader : IDisposable
         var start = Clock.GetTimestamp();
         _consumer.Assign(_beginning);
         long records = 0;
-        var (ended, last) = (0, start);
+        var ended = 0;
+        var last = start;
         while (ended < _beginning.Length && Clock.GetElapsedTime(start) < limit)
         {
             var result = Next(last, stop);

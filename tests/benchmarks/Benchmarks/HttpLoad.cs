@@ -58,7 +58,8 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
 
     private static bool IsWhole(ReadOnlySpan<byte> response)
     {
-        var (body, header) = (response.IndexOf("\r\n\r\n"u8) + 4, response.IndexOf("Content-Length: "u8));
+        var body = response.IndexOf("\r\n\r\n"u8) + 4;
+        var header = response.IndexOf("Content-Length: "u8);
         if (body < 4 || header < 0)
         {
             return response.EndsWith("\r\n0\r\n\r\n"u8);

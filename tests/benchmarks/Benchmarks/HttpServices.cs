@@ -28,7 +28,9 @@ internal static class HttpServices
     {
         var time = TimeSpan.FromSeconds(double.Parse(arguments.ElementAtOrDefault(0) ?? "4", CultureInfo.InvariantCulture));
         var connections = int.Parse(arguments.ElementAtOrDefault(1) ?? "32", CultureInfo.InvariantCulture);
-        var (nothing, registry, proxy) = (FreePorts.One(), FreePorts.One(), FreePorts.One());
+        var nothing = FreePorts.One();
+        var registry = FreePorts.One();
+        var proxy = FreePorts.One();
         using var empty = new RunningProgram(new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{nothing}"])
         {
             // As in a node. Spinning threads would count as the endpoint's CPU time, and take a core from the load.
@@ -40,7 +42,8 @@ internal static class HttpServices
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.CreateTopicAsync("records", 1);
         var cluster = (await client.Admin.DescribeClusterAsync()).Id;
-        var (value, schemas) = (new string('x', 100), 0);
+        var value = new string('x', 100);
+        var schemas = 0;
         Row[] all =
         [
             new("registry: schema by id", registry, Always("/schemas/ids/1?fetchMaxId=false&subject=s0")),
@@ -122,7 +125,8 @@ internal static class HttpServices
         {
             using var server = Process.GetProcessById(processId);
             using var load = new HttpLoad(port, connections, request);
-            var (cpu, began) = (server.TotalProcessorTime, Stopwatch.GetTimestamp());
+            var cpu = server.TotalProcessorTime;
+            var began = Stopwatch.GetTimestamp();
             var count = load.Run(time);
             _rates.Add(count / Stopwatch.GetElapsedTime(began).TotalSeconds);
             server.Refresh();

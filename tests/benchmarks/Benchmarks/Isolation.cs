@@ -18,7 +18,10 @@ internal static class Isolation
     {
         var options = arguments.Chunk(2).ToDictionary(pair => pair[0], pair => pair[^1]);
         var seconds = double.Parse(options.GetValueOrDefault("--seconds", "80"), CultureInfo.InvariantCulture);
-        var (sql, postgres, connect, metrics) = (FreePorts.One(), FreePorts.One(), FreePorts.One(), FreePorts.One());
+        var sql = FreePorts.One();
+        var postgres = FreePorts.One();
+        var connect = FreePorts.One();
+        var metrics = FreePorts.One();
         using var node = new NodeProcess();
         node.Variables["DOTNET_GCHeapHardLimit"] = "0x20000000";
         node.Start(

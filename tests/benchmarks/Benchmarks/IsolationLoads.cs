@@ -73,7 +73,8 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
 
     private static async Task<IsolationWork> RepeatAsync(string unit, Func<int, Task<bool>> tryRun, CancellationToken ending)
     {
-        var (rounds, refused) = (0, 0);
+        var rounds = 0;
+        var refused = 0;
         for (; !ending.IsCancellationRequested; rounds++)
         {
             if (!await tryRun(rounds))
@@ -119,7 +120,12 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
         }
 
         var error = await response.Content.ReadAsStringAsync();
-        return error.Contains("memory", StringComparison.Ordinal) ? false : throw new InvalidOperationException(error[..Math.Min(500, error.Length)]);
+        if (!error.Contains("memory", StringComparison.Ordinal))
+        {
+            throw new InvalidOperationException(error[..Math.Min(500, error.Length)]);
+        }
+
+        return false;
     }
 
     private async Task ExecuteAsync(string statement)

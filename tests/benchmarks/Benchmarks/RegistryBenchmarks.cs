@@ -83,7 +83,8 @@ public class RegistryBenchmarks
                 throw new InvalidOperationException(Encoding.UTF8.GetString(first, 0, length));
             }
 
-            (_requests, _responses) = ([.. Enumerable.Repeat(request, Requests).SelectMany(bytes => bytes)], new byte[length * Requests]);
+            _requests = [.. Enumerable.Repeat(request, Requests).SelectMany(bytes => bytes)];
+            _responses = new byte[length * Requests];
         }
 
         public void Run()

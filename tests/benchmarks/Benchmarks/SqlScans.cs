@@ -89,8 +89,11 @@ internal static class SqlScans
                 await DeclareAsync(ours, stream);
             }
 
-            var (own, other) = (await MeasureAsync(ours, sql, process), await MeasureAsync(theirs, sql, process));
-            var (first, repeated, best) = (own[0], own.Skip(1).MinBy(run => run.Seconds)!, other.Min(run => run.Seconds));
+            var own = await MeasureAsync(ours, sql, process);
+            var other = await MeasureAsync(theirs, sql, process);
+            var first = own[0];
+            var repeated = own.Skip(1).MinBy(run => run.Seconds)!;
+            var best = other.Min(run => run.Seconds);
             var wrong = own.Select(run => run.Response).FirstOrDefault(response => response != other[0].Response);
             areEqual &= wrong is null;
             Console.WriteLine(
@@ -118,7 +121,9 @@ internal static class SqlScans
         while (runs.Count < Runs)
         {
             node.Refresh();
-            var (cpu, began, response) = (node.TotalProcessorTime, Stopwatch.GetTimestamp(), new StringBuilder());
+            var cpu = node.TotalProcessorTime;
+            var began = Stopwatch.GetTimestamp();
+            var response = new StringBuilder();
             await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
             await using var rows = await command.ExecuteReaderAsync();
             while (await rows.ReadAsync())

@@ -68,7 +68,8 @@ internal static class TieredReads
         Wait.Until(() => LocalStart(client) == Records, () => "all records to leave the node's disk");
         var objects = (await store.ListAsync("", CancellationToken.None))
             .Where(storedObject => storedObject.Name.EndsWith(".log", StringComparison.Ordinal)).ToList();
-        var (buffer, megabytes) = (new byte[objects.Max(storedObject => storedObject.Size)], objects.Sum(storedObject => storedObject.Size) / 1e6);
+        var buffer = new byte[objects.Max(storedObject => storedObject.Size)];
+        var megabytes = objects.Sum(storedObject => storedObject.Size) / 1e6;
         Console.WriteLine($"{"store MB/s",12}{"fetch MB/s",12}{"ratio",8}");
         for (var turn = 0; turn < 5; turn++)
         {
@@ -102,7 +103,12 @@ internal static class TieredReads
             Topics = [new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = offset, PartitionMaxBytes = 1 << 20 }] }],
         };
         var response = ((FetchResponse)client.Ask(ApiKey.Fetch, 11, request)!).Responses[0].Partitions[0];
-        var batches = response.ErrorCode == ErrorCode.None ? response.Records.Memory.Span : throw new IOException($"Fetch: {response.ErrorCode}");
+        if (response.ErrorCode != ErrorCode.None)
+        {
+            throw new IOException($"Fetch: {response.ErrorCode}");
+        }
+
+        var batches = response.Records.Memory.Span;
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
         {
             offset = header.NextOffset;

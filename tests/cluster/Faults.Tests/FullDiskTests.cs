@@ -35,7 +35,8 @@ public sealed class FullDiskTests
             {
                 for (var partition = 0; partition < Partitions; partition++)
                 {
-                    if (Produce(client, partition) is var error and not ErrorCode.None)
+                    var error = Produce(client, partition);
+                    if (error != ErrorCode.None)
                     {
                         Assert.Equal(ErrorCode.KafkaStorageError, error);
                         full.Add(partition);

@@ -28,7 +28,8 @@ public sealed class LogComparisonTests : IDisposable
     [Fact]
     public void A_batch_that_is_missing_at_the_end_of_either_log_is_found()
     {
-        var (longer, shorter) = (Log(Batch(0), Batch(2)), Log(Batch(0)));
+        var longer = Log(Batch(0), Batch(2));
+        var shorter = Log(Batch(0));
         Assert.EndsWith("the mirror has no more", LogComparison.CompareBatches(longer, shorter, start: 0), StringComparison.Ordinal);
         Assert.StartsWith("the source has no more", LogComparison.CompareBatches(shorter, longer, start: 0), StringComparison.Ordinal);
     }

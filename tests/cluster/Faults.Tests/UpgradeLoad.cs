@@ -37,7 +37,8 @@ internal sealed class UpgradeLoad : IDisposable
     /// <summary>Returns when some more records are acknowledged and read.</summary>
     public void WaitForMore()
     {
-        var (acknowledged, committed) = (_acknowledged.Count, Interlocked.Read(ref _committed));
+        var acknowledged = _acknowledged.Count;
+        var committed = Interlocked.Read(ref _committed);
         Wait.Until(
             () => _writer.IsCompleted || _reader.IsCompleted
                 || (_acknowledged.Count >= acknowledged + RecordsInAHurry && Interlocked.Read(ref _committed) >= committed + RecordsInAHurry),

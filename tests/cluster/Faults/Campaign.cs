@@ -35,7 +35,9 @@ public sealed class Campaign
 
     private Campaign(FaultsOptions options, TextWriter output, CancellationToken cancelled)
     {
-        (_options, _output, _cancelled) = (options, TextWriter.Synchronized(output), cancelled);
+        _options = options;
+        _output = TextWriter.Synchronized(output);
+        _cancelled = cancelled;
         _histories = [.. Enumerable.Range(0, options.Partitions).Select(partition => new PartitionHistory(partition))];
     }
 
@@ -175,7 +177,8 @@ public sealed class Campaign
 
         Inflicted Inflict(RealCluster nodes, FaultKind kind, Random dice)
         {
-            var (what, from) = ("", _clock.Elapsed);
+            var what = "";
+            var from = _clock.Elapsed;
             var scene = new Scene(
                 nodes, Topic, _options.Partitions, _options.Acks, dice, remade, registries, copying,
                 () => _histories.Sum(history => (long)history.AcknowledgedCount), Begin, ReportViolation)
@@ -214,7 +217,8 @@ public sealed class Campaign
 
             void Begin(string said)
             {
-                (what, from) = (said, _clock.Elapsed);
+                what = said;
+                from = _clock.Elapsed;
                 Print($"{kind.Name}: {said}");
             }
         }

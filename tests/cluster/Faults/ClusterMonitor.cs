@@ -17,7 +17,8 @@ internal sealed class ClusterMonitor : IDisposable
     /// <param name="folder">Takes the file cluster.log.</param>
     public ClusterMonitor(RealCluster cluster, string topic, string folder)
     {
-        (_cluster, _topic) = (cluster, topic);
+        _cluster = cluster;
+        _topic = topic;
         _file = TextWriter.Synchronized(new StreamWriter(Path.Combine(folder, "cluster.log")) { AutoFlush = true });
         _threads = [.. cluster.Ids.Select(id => new Thread(() => Watch(id)) { IsBackground = true })];
         _threads.ForEach(thread => thread.Start());

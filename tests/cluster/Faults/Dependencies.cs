@@ -86,9 +86,12 @@ internal sealed class Dependencies : IDisposable
             print($"left out: {kind.Name}: {_missing[kind.Needs]}");
         }
 
-        return left[true].Any()
-            ? [.. left[true]]
-            : throw new FaultsException("None of the kinds of faults that were asked for can be inflicted here.");
+        if (!left[true].Any())
+        {
+            throw new FaultsException("None of the kinds of faults that were asked for can be inflicted here.");
+        }
+
+        return [.. left[true]];
     }
 
     public void Dispose()

@@ -142,7 +142,12 @@ public sealed record FaultsOptions
                 throw Wrong($"'{name}' is no option.");
             }
 
-            options = ++position < arguments.Count ? options.With(name, arguments[position]) : throw Wrong($"The option {name} needs a value.");
+            if (++position >= arguments.Count)
+            {
+                throw Wrong($"The option {name} needs a value.");
+            }
+
+            options = options.With(name, arguments[position]);
         }
 
         return options;
@@ -190,13 +195,25 @@ public sealed record FaultsOptions
 
     private static IEnumerable<string> KindsOf(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [Kind(name)];
 
-    private static string Kind(string name) =>
-        FaultKind.All.Any(kind => kind.Name == name) ? name : throw Wrong($"'{name}' is no kind of fault.");
+    private static string Kind(string name)
+    {
+        if (!FaultKind.All.Any(kind => kind.Name == name))
+        {
+            throw Wrong($"'{name}' is no kind of fault.");
+        }
 
-    private static int Integer(string name, string value, int min, int max) =>
-        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
-            ? number
-            : throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+        return name;
+    }
+
+    private static int Integer(string name, string value, int min, int max)
+    {
+        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        {
+            throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+        }
+
+        return number;
+    }
 
     private static FaultsException Wrong(string message) => new($"{message} Try: faults --help");
 }

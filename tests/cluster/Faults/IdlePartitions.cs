@@ -21,7 +21,8 @@ internal sealed class IdlePartitions
     /// <param name="print">Takes a line for each step.</param>
     public IdlePartitions(RealCluster cluster, int count, Action<string> print)
     {
-        (_cluster, _say) = (cluster, print);
+        _cluster = cluster;
+        _say = print;
         if (count > 0)
         {
             Weigh("without idle partitions");

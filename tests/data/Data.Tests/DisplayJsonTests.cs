@@ -22,7 +22,8 @@ public sealed class DisplayJsonTests
     public void Avro_is_shown_as_people_write_it_and_taken_back_unchanged(string text, string encoded, string shown)
     {
         var schema = (AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, text);
-        var (data, plain) = (Write(schema.CreateJsonCodec(), encoded), new AvroJsonCodec(schema.Type, isPlain: true));
+        var data = Write(schema.CreateJsonCodec(), encoded);
+        var plain = new AvroJsonCodec(schema.Type, isPlain: true);
 
         Assert.Equal(shown, Read(plain, data));
         Assert.Equal(data, Write(plain, shown));

@@ -30,7 +30,8 @@ public sealed class JsonSchemaEvolutionTests
             }
 
             allowed++;
-            var (before, after) = (ReferenceValidator.Of(older.ToJsonString()), ReferenceValidator.Of(newer.ToJsonString()));
+            var before = ReferenceValidator.Of(older.ToJsonString());
+            var after = ReferenceValidator.Of(newer.ToJsonString());
             for (var j = 0; j < 10; j++)
             {
                 var data = JsonSerializer.SerializeToElement(schemas.Data(older));

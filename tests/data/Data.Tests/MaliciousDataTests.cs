@@ -81,7 +81,8 @@ public sealed class MaliciousDataTests
         var avro = ParsedSchema.Parse(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"s","type":["null","string"]},{"name":"a","type":{"type":"array","items":"double"}},{"name":"r","type":["null","R"]}]}""");
         var protobuf = ParsedSchema.Parse(SchemaFormat.Protobuf, "syntax = \"proto3\"; message M { string s = 1; repeated double a = 2; M r = 3; }");
         const string json = """{"s":"text","a":[1,2,3],"r":{"s":"x","a":[],"r":null}}""";
-        var (avroData, protobufData) = (avro.Write(json), protobuf.Write(json));
+        var avroData = avro.Write(json);
+        var protobufData = protobuf.Write(json);
         int[] indexes = [0];
         // The first calls make what is kept, and compile.
         Assert.Equal(0, Allocation.Of(() => Assert.True(avro.IsData(avroData) & protobuf.IsData(protobufData, indexes))));

@@ -33,7 +33,8 @@ public sealed class ServiceNode : IAsyncDisposable
 
     private ServiceNode(InProcessCluster cluster, HealthEndpoints health)
     {
-        (_cluster, _health) = (cluster, health);
+        _cluster = cluster;
+        _health = health;
         (health.Node, health.Metrics) = (Node.Health, Node.Metrics);
         Client = Node.CreateClient();
     }

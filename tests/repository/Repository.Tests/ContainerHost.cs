@@ -60,7 +60,9 @@ internal sealed class ContainerHost : IDisposable
     /// <summary>Gives a container its address, at which the others find it by any of these names.</summary>
     public void Connect(string name, params string[] aliases)
     {
-        var (address, network, link) = ($"10.99.0.{_known.Count + 2}", NewNetwork(), $"link{_known.Count}");
+        var address = $"10.99.0.{_known.Count + 2}";
+        var network = NewNetwork();
+        var link = $"link{_known.Count}";
         _known[name] = (address, network);
         File.AppendAllText(Hosts, $"{address} {name} {string.Join(' ', aliases)}\n");
         Run($"""

@@ -28,7 +28,8 @@ public sealed class DocumentedPathTests : IDisposable
     public void A_compose_file_starts_the_same_services_on_the_volumes_of_the_releases(string file, string project)
     {
         DeploymentTools.Need("docker-compose");
-        var (documented, current) = (Read(Checkout.PathOf("deploy", file)), Read(Checkout.PathOf("deploy", "compose", file)));
+        var documented = Read(Checkout.PathOf("deploy", file));
+        var current = Read(Checkout.PathOf("deploy", "compose", file));
         Assert.All(["name", "services", "volumes"], part => Assert.Equal(current[part]!.ToJsonString(), documented[part]!.ToJsonString()));
         Assert.All(documented["volumes"]!.AsObject(), volume => Assert.Equal($"{project}_{volume.Key}", (string?)volume.Value!["name"]));
         var mounts = documented["services"]!.AsObject().SelectMany(service => service.Value!["volumes"]!.AsArray());

@@ -24,7 +24,8 @@ public sealed partial class ExampleTests
     public async Task Kafkas_own_configuration_starts_a_node_that_names_what_it_does_not_act_on()
     {
         using var node = new NodeProcess();
-        var (file, controller) = (Path.Combine(node.Data, "server.properties"), FreePorts.One());
+        var file = Path.Combine(node.Data, "server.properties");
+        var controller = FreePorts.One();
         await File.WriteAllTextAsync(file, $"""
             process.roles=broker,controller
             node.id=1

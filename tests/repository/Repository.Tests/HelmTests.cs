@@ -81,7 +81,8 @@ public sealed class HelmTests
         foreach (var service in JsonNode.Parse(host.Run($"{Api}/api/v1/namespaces/default/services"))!["items"]!.AsArray()
             .Select(node => node!["spec"]!).Where(spec => (string?)spec["type"] == "NodePort"))
         {
-            var (port, target) = (service["ports"]![0]!, (string?)service["selector"]!["statefulset.kubernetes.io/pod-name"]);
+            var port = service["ports"]![0]!;
+            var target = (string?)service["selector"]!["statefulset.kubernetes.io/pod-name"];
             host.Publish((int)port["nodePort"]!, target ?? names[0], (int)port["targetPort"]!);
         }
 

@@ -13,7 +13,10 @@ public sealed class NodeMetricsTests
     {
         using var certificates = new TestCertificates();
         var keys = certificates.IssueFile("node.pem", "CN=localhost", DateTimeOffset.UtcNow.AddDays(10).AddYears(-1));
-        var (plain, tls, metrics, registry) = (FreePorts.One(), FreePorts.One(), FreePorts.One(), FreePorts.One());
+        var plain = FreePorts.One();
+        var tls = FreePorts.One();
+        var metrics = FreePorts.One();
+        var registry = FreePorts.One();
         using var node = new NodeProcess().Start(
             "--metrics-listen", $"127.0.0.1:{metrics}", "--registry-listen", $"127.0.0.1:{registry}",
             "--set", $"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{tls}", "--set", "ssl.keystore.type=PEM", "--set",

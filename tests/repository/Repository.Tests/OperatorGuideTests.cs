@@ -79,7 +79,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     public void A_running_node_opens_a_listener_starts_the_balancer_and_lists_its_largest_partition_last()
     {
         Clients.Need("curl", "apt-get install curl");
-        var (metrics, added) = ($"127.0.0.1:{FreePorts.One()}", $"127.0.0.1:{FreePorts.One()}");
+        var metrics = $"127.0.0.1:{FreePorts.One()}";
+        var added = $"127.0.0.1:{FreePorts.One()}";
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start --metrics-listen {metrics}"));
 
         reader.Run(Page.Guide("operate/configuration").TheBlock("bash", "listeners=").With("127.0.0.1:9094", added));

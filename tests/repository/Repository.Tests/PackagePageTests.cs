@@ -42,7 +42,9 @@ public sealed class PackagePageTests
         var folder = Directory.CreateTempSubdirectory("milena-page-").FullName;
         try
         {
-            var (schema, list, code) = (Path.Combine(folder, "Basket.avsc"), Path.Combine(folder, "list"), Path.Combine(folder, "code.cs"));
+            var schema = Path.Combine(folder, "Basket.avsc");
+            var list = Path.Combine(folder, "list");
+            var code = Path.Combine(folder, "code.cs");
             File.WriteAllText(schema, page.TheBlock("json", "Basket").Text);
             File.WriteAllText(list, $"{schema}\t\tNONE\ttrue");
             var tool = Checkout.InProject("Schemas.Build", "bin", Checkout.Configuration, "net10.0", "Milena.Schemas.Build.dll");

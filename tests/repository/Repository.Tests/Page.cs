@@ -24,9 +24,13 @@ public sealed record CommandLine(string Command, string Comment)
 {
     private const string CommentStart = " # ";
 
-    public static CommandLine Parse(string line) => line.LastIndexOf(CommentStart, StringComparison.Ordinal) is var start and >= 0
-        ? new CommandLine(line[..start].TrimEnd(), line[(start + CommentStart.Length)..].Trim())
-        : new CommandLine(line.TrimEnd(), "");
+    public static CommandLine Parse(string line)
+    {
+        var start = line.LastIndexOf(CommentStart, StringComparison.Ordinal);
+        return start >= 0
+            ? new CommandLine(line[..start].TrimEnd(), line[(start + CommentStart.Length)..].Trim())
+            : new CommandLine(line.TrimEnd(), "");
+    }
 }
 
 /// <summary>A page of the manual, with the code that it shows.</summary>

@@ -25,7 +25,8 @@ public sealed class SecuredClusterTests : IDisposable
     public async Task The_administrator_logs_in_at_a_cluster_of_three_and_at_its_services_and_others_do_not()
     {
         await MilenaAsync("secure", "init", _folder);
-        var (ports, cluster) = (FreePorts.InARow(6), FreePorts.InARow(6));
+        var ports = FreePorts.InARow(6);
+        var cluster = FreePorts.InARow(6);
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, ports, cluster)));
         var server = string.Join(',', Enumerable.Range(0, 3).Select(node => $"127.0.0.1:{ports + node}"));
         string[] client = ["--server", server, "--command-config", "client.properties"];

@@ -36,7 +36,8 @@ internal static class ShopSample
             ["bin/Debug/net10.0/Shop.dll", $"--urls=http://{address}", $"--Milena:Addresses={cluster}", $"--Registry:Urls=http://{registry}"];
         using var shop = Process.Start(
             new ProcessStartInfo("dotnet", arguments) { WorkingDirectory = project, RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, errors) = (shop.StandardOutput.ReadToEndAsync(), shop.StandardError.ReadToEndAsync());
+        var output = shop.StandardOutput.ReadToEndAsync();
+        var errors = shop.StandardError.ReadToEndAsync();
         string? pending;
         try
         {

@@ -41,7 +41,8 @@ public sealed class SystemPackageTests : IDisposable
         Directory.CreateDirectory(Path.Combine(root, "var/lib/dpkg/info"));
         await File.WriteAllTextAsync(Path.Combine(root, "var/lib/dpkg/status"), "");
         Assert.Contains("systemctl enable --now milena", await InstallAsync("--install", package), StringComparison.Ordinal);
-        var (program, installed) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "opt/milena"));
+        var program = Path.Combine(root, "usr/bin/milena");
+        var installed = Path.Combine(root, "opt/milena");
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"));
 
         using var node = new NodeProcess(DataFolder) { Executable = program };
@@ -97,7 +98,8 @@ public sealed class SystemPackageTests : IDisposable
         // rpm runs a package's scripts within the root, which so needs a shell.
         await RunAsync("bash", "-ec", """mkdir "$0"; cp -L --parents /bin/sh $(ldd /bin/sh | grep -o '/[^ ]*') "$0" """, root);
         Assert.Contains("systemctl enable --now milena", await RpmAsync("--install", await PackAsync("rpm")), StringComparison.Ordinal);
-        var (program, configuration) = (Path.Combine(root, "usr/bin/milena"), Path.Combine(root, "etc/milena/node.conf"));
+        var program = Path.Combine(root, "usr/bin/milena");
+        var configuration = Path.Combine(root, "etc/milena/node.conf");
         await AssertHelpsAsync(program, Path.Combine(root, "usr/share"), "site-functions");
 
         using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program };
@@ -136,7 +138,9 @@ public sealed class SystemPackageTests : IDisposable
         Compile(Page.OfPackage("Sql.Api").TheBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
         await RunAsync("sqlite3", $"{_folder}/shop.db", "CREATE TABLE rows (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO rows VALUES (1, 'Ada');");
 
-        var (connect, sql, console) = ($"127.0.0.1:{FreePorts.One()}", $"127.0.0.1:{FreePorts.One()}", $"127.0.0.1:{FreePorts.One()}");
+        var connect = $"127.0.0.1:{FreePorts.One()}";
+        var sql = $"127.0.0.1:{FreePorts.One()}";
+        var console = $"127.0.0.1:{FreePorts.One()}";
         using var node = new NodeProcess { Executable = program, Launcher = ["env", $"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder}/native"] };
         node.Start("--connect-listen", connect, "--sql-listen", sql, "--console-listen", console, "--set", $"plugin.path={_folder}/plugins");
         Assert.DoesNotContain("libcoreclr.so", await File.ReadAllTextAsync($"/proc/{node.ProcessId}/maps"), StringComparison.Ordinal);

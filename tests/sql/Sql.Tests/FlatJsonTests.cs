@@ -23,7 +23,8 @@ public sealed class FlatJsonTests
     {
         var random = new Random(seed);
         T Any<T>(params T[] all) => all[random.Next(all.Length)];
-        var (read, written) = (0, 0);
+        var read = 0;
+        var written = 0;
         for (var i = 0; i < 5000; i++)
         {
             var columns = Enumerable.Range(0, random.Next(1, 4)).Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types))).ToList();
@@ -48,7 +49,8 @@ public sealed class FlatJsonTests
             var row = general.Read([(byte)'\n', .. json]);
             Assert.Equal(row, flat.TryRead(json));
             read++;
-            var (own, expected) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+            var own = new ArrayBufferWriter<byte>();
+            var expected = new ArrayBufferWriter<byte>();
             if (flat.TryWrite(row, own))
             {
                 new JsonFormat([.. columns, new("L", new ArrayType(SqlType.String))], true, false).Write([.. row, new List<object?>()], expected);

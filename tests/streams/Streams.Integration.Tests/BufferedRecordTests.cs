@@ -14,7 +14,9 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
     public async Task Steps_and_error_handlers_get_the_bytes_that_were_sent(bool callsService)
     {
         var deadline = Wait.Token();
-        var (client, id, start) = (milena.Broker.Client, $"waiting-{callsService}", DateTimeOffset.UtcNow);
+        var client = milena.Broker.Client;
+        var id = $"waiting-{callsService}";
+        var start = DateTimeOffset.UtcNow;
         string[] topics = [$"{id}-even", $"{id}-odd"];
         await client.Admin.CreateTopicsAsync([.. topics.Select(topic => new NewTopic(topic, 1))]);
         // One value makes the buffer grow within a batch, one is empty, and one is missing.
@@ -27,9 +29,19 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
         }
 
         await client.Producer.FlushAsync(deadline);
-        var (good, failed) = (new ConcurrentDictionary<string, string?>(), new ConcurrentQueue<FailedRecord>());
+        var good = new ConcurrentDictionary<string, string?>();
+        var failed = new ConcurrentQueue<FailedRecord>();
         using var ended = new SemaphoreSlim(0);
-        static string Check(string value) => value?.StartsWith("bad", StringComparison.Ordinal) == true ? throw new FormatException() : value!;
+        static string Check(string value)
+        {
+            if (value?.StartsWith("bad", StringComparison.Ordinal) == true)
+            {
+                throw new FormatException();
+            }
+
+            return value!;
+        }
+
         var builder = new StreamsBuilder();
         // The task takes the two topics by their times, so the records of one wait until those of the other are read.
         var both = builder.Stream<string, string>(topics[0]).Merge(builder.Stream<string, string>(topics[1]));

@@ -48,7 +48,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         var unknown = await Wait.WhenAsync(
             app.NextChange, () => app.LookupAsync<string, long>("counts", "unknown", Deadline), result => result.Kind != StoreResultKind.NotReady);
         Assert.Equal(StoreResultKind.Absent, unknown.Kind);
-        var (from, to) = (DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
+        var from = DateTimeOffset.UnixEpoch;
+        var to = DateTimeOffset.UtcNow.AddDays(1);
         await WhenAsync(
             app, async () => (await app.LookupWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
         await WhenAsync(
@@ -74,7 +75,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
 
         await SendAsync(creates: true);
         var found = new StoreAnswer<long>(AnswerKind.Found, 1);
-        var (from, to) = (DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
+        var from = DateTimeOffset.UnixEpoch;
+        var to = DateTimeOffset.UtcNow.AddDays(1);
         await WhenAsync(app, async () => await app.GetAsync<string, long>("counts", "word 3", Deadline) == found);
         await WhenAsync(
             app, async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
@@ -90,14 +92,15 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         using var first = Build(options => options with { ApplicationServer = "first" });
         using var second = Build(options => options with { ApplicationServer = "second" });
         await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
-        var (one, other) = (first.Services.GetRequiredService<StreamsApplication>(), second.Services.GetRequiredService<StreamsApplication>());
+        var one = first.Services.GetRequiredService<StreamsApplication>();
+        var other = second.Services.GetRequiredService<StreamsApplication>();
         await Wait.WhenAsync(() => Task.WhenAny(one.NextChange(), other.NextChange(), milena.Broker.NextChangeAsync()), async () =>
         {
             var results = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
                 await one.LookupAsync<string, long>("counts", $"word {word}", Deadline),
                 await other.LookupAsync<string, long>("counts", $"word {word}", Deadline))));
-            var (here, there) = (results.Count(pair => pair is ({ Value: 1 }, { Kind: StoreResultKind.Elsewhere, Address: "first" })),
-                results.Count(pair => pair is ({ Kind: StoreResultKind.Elsewhere, Address: "second" }, { Value: 1 })));
+            var here = results.Count(pair => pair is ({ Value: 1 }, { Kind: StoreResultKind.Elsewhere, Address: "first" }));
+            var there = results.Count(pair => pair is ({ Kind: StoreResultKind.Elsewhere, Address: "second" }, { Value: 1 }));
             return here > 0 && there > 0 && here + there == Words;
         });
     }
@@ -139,7 +142,9 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     public async Task A_pause_waits_for_the_current_record_and_lets_no_other_through()
     {
         await SendAsync(creates: true);
-        var (entered, leaves, seen) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource(), 0);
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var leaves = new TaskCompletionSource();
+        var seen = 0;
         using var host = Build(options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
         {
             seen++;
@@ -188,7 +193,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     public async Task A_host_ends_after_its_shutdown_timeout_although_the_application_does_not()
     {
         await SendAsync(creates: true);
-        var (entered, leaves) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var leaves = new TaskCompletionSource();
         var host = Build(step: () =>
         {
             entered.TrySetResult();

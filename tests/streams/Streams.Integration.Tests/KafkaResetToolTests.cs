@@ -15,7 +15,8 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         Skip.IfNot(TestProfile.IsNightly, "It starts a JVM");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
         var deadline = Wait.Token();
-        var (client, start) = (milena.Broker.Client, DateTimeOffset.UtcNow.AddHours(-3));
+        var client = milena.Broker.Client;
+        var start = DateTimeOffset.UtcNow.AddHours(-3);
         await client.Admin.CreateTopicsAsync([new("orders", 2), new("people", 2), new("cities", 2)], cancellation: deadline);
         for (var hour = 0; hour < 3; hour++)
         {

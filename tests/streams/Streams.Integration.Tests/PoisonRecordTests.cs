@@ -20,7 +20,8 @@ public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<Brok
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("words").GroupByKey().Count("counts").ToStream()
             .Peek((word, _) => emitted.Enqueue(word == "bad" ? throw new InvalidOperationException("The word is bad.") : word));
-        var (failures, failedOften) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var failures = 0;
+        var failedOften = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var options = new StreamsOptions
         {
             EmitsEagerly = false,

@@ -13,7 +13,8 @@ public sealed class SampleShopTests
     [Fact]
     public async Task The_page_of_the_package_shows_it()
     {
-        var (page, program) = (Checkout.InProject("Streams.Hosting", "Package.md"), Checkout.InProject("Streams.Sample", "Program.cs"));
+        var page = Checkout.InProject("Streams.Hosting", "Package.md");
+        var program = Checkout.InProject("Streams.Sample", "Program.cs");
         Assert.Contains(
             $"```csharp\n{(await File.ReadAllTextAsync(program)).ReplaceLineEndings("\n")}```\n",
             (await File.ReadAllTextAsync(page)).ReplaceLineEndings("\n"),

@@ -15,8 +15,9 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
         var client = milena.Broker.Client;
         await client.Admin.CreateTopicAsync("a", 2);
         await client.Admin.CreateTopicAsync("b", 2);
-        var (wrong, last, failures) = (
-            new ConcurrentQueue<string>(), new ConcurrentDictionary<string, long>(), new ConcurrentDictionary<string, int>());
+        var wrong = new ConcurrentQueue<string>();
+        var last = new ConcurrentDictionary<string, long>();
+        var failures = new ConcurrentDictionary<string, int>();
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("a").Merge(builder.Stream<string, string>("b")).GroupByKey()
             .Aggregate(() => 0L, (key, value, count) =>

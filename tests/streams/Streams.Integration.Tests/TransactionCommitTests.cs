@@ -21,7 +21,8 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         await CreateTopicsAsync();
         await SendAsync(deadline);
         using var seen = new ManualResetEventSlim();
-        var (time, processed) = (new RunningClock(), 0);
+        var time = new RunningClock();
+        var processed = 0;
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("words"))
             .MapValues(word =>

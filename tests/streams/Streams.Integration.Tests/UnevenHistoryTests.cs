@@ -64,7 +64,8 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     public async Task Windows_that_are_held_open_survive_a_restart()
     {
         await WriteAsync(History());
-        var (halfway, lastHour) = (Begin + (Many / 2 * Step), Begin.AddHours(24));
+        var halfway = Begin + (Many / 2 * Step);
+        var lastHour = Begin.AddHours(24);
         var builder = new StreamsBuilder();
         var standsStill = true;
         var events = builder.Stream<string, string>(_id).ProcessValues(() => new WithTime()).MapValuesAsync(async (key, value, closing) =>

@@ -15,7 +15,8 @@ public sealed class DefaultSerdeTests
 
     private static string Written<T>(T value)
     {
-        var (ofStreams, ofClient) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+        var ofStreams = new ArrayBufferWriter<byte>();
+        var ofClient = new ArrayBufferWriter<byte>();
         SerdeSource.Default.For<T>().Write(value, ofStreams);
         Serdes.Json<T>().Write(value, ofClient);
         Assert.Equal(ofStreams.WrittenSpan, ofClient.WrittenSpan);

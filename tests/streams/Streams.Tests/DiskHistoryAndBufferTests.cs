@@ -15,12 +15,16 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
     public void A_history_gives_the_same_responses_on_disk_and_after_it_was_saved(bool hasDisk)
     {
         var memory = new StateMemory(new RocksDisk(_folder), maxBytes: 20_000);
-        var (expected, actual) = (new Versions(500), new Versions(500, hasDisk ? new("prices", memory) : null));
+        var expected = new Versions(500);
+        var actual = new Versions(500, hasDisk ? new("prices", memory) : null);
         for (var now = 1000; now < 7000; now++)
         {
-            var (key, fromMs, entry) = (Key(200), now - _random.Next(600), _random.Next(5) == 0 ? null : Encoding.UTF8.GetBytes($"{now}"));
+            var key = Key(200);
+            var fromMs = now - _random.Next(600);
+            var entry = _random.Next(5) == 0 ? null : Encoding.UTF8.GetBytes($"{now}");
             Assert.Equal(expected.Put(key, entry, fromMs), actual.Put(key, entry, fromMs));
-            var (asked, atMs) = (Key(200), now - _random.Next(600));
+            var asked = Key(200);
+            var atMs = now - _random.Next(600);
             Assert.Equal(expected.Find(asked, atMs), actual.Find(asked, atMs));
             if (now == 4000)
             {
@@ -39,12 +43,15 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
     public void A_buffer_emits_in_the_same_order_on_disk_and_after_it_was_saved(bool hasDisk)
     {
         var memory = new StateMemory(hasDisk ? new RocksDisk(_folder) : null, maxBytes: 20_000);
-        var (expected, actual) = (new MemoryBuffer(), memory.CreateBuffer("held"));
+        var expected = new MemoryBuffer();
+        var actual = memory.CreateBuffer("held");
         for (var now = 0; now < 5000 || expected.Count > 0; now++)
         {
             if (now < 5000 && _random.Next(5) > 0)
             {
-                var (key, timeMs, value) = (Key(3000), (now - _random.Next(800)) / 10, Encoding.UTF8.GetBytes($"{now}"));
+                var key = Key(3000);
+                var timeMs = (now - _random.Next(800)) / 10;
+                var value = Encoding.UTF8.GetBytes($"{now}");
                 Assert.Equal(expected.Get(key), actual.Get(key));
                 Assert.Equal(expected.Put(key, timeMs, value, value.Length), actual.Put(key, timeMs, value, value.Length));
             }

@@ -238,7 +238,8 @@ public sealed class DiskStateTests
     public void A_scan_that_meets_a_damaged_file_fails_its_task_instead_of_ending_early(bool isBack)
     {
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
-        var (disk, kept) = (new RocksDisk(folder), Path.Combine(folder, "kept"));
+        var disk = new RocksDisk(folder);
+        var kept = Path.Combine(folder, "kept");
         using (var written = disk.Open("counts"))
         {
             written.Write(Enumerable.Range(0, 2000).Select(_ => KeyValuePair.Create(Guid.NewGuid().ToByteArray(), (byte[]?)new byte[20])));

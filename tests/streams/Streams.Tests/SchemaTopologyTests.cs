@@ -26,7 +26,8 @@ public sealed class SchemaTopologyTests
         driver.Send("baskets", "bob", new Basket("apples", 3), values: Baskets());
 
         Assert.Equal([2, 5], driver.ReadAll<string, Basket>("sold", values: Baskets()).Select(record => record.Value!.Count));
-        var (read, written) = (await _registry.GetVersionAsync("baskets-value"), await _registry.GetVersionAsync("sold-value"));
+        var read = await _registry.GetVersionAsync("baskets-value");
+        var written = await _registry.GetVersionAsync("sold-value");
         Assert.Equal((read.Id, 1, format), (written.Id, written.Version, written.Schema.Format));
     }
 

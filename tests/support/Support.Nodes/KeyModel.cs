@@ -126,7 +126,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
 
     private void Expect<T>(string what, IEnumerable<T> expected, IEnumerable<T> actual)
     {
-        var (wanted, found) = (expected.ToList(), actual.ToList());
+        var wanted = expected.ToList();
+        var found = actual.ToList();
         var equal = wanted.Zip(found).TakeWhile(pair => Equals(pair.First, pair.Second)).Count();
         if (equal < Math.Max(wanted.Count, found.Count))
         {

@@ -30,7 +30,9 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     /// <param name="askedAt">The node that says who leads; it must run for as long as the load does.</param>
     public TopicUnderLoad(InProcessCluster cluster, string topic, int partitions, int askedAt)
     {
-        (_cluster, _topic, _partitions) = (cluster, topic, partitions);
+        _cluster = cluster;
+        _topic = topic;
+        _partitions = partitions;
         _producing = Task.Run(() => ProduceAsync(askedAt));
     }
 
@@ -123,9 +125,12 @@ public sealed class TopicUnderLoad : IAsyncDisposable
 
             if (batches.Count == 0)
             {
-                return offset == response.HighWatermark
-                    ? true
-                    : throw new InvalidOperationException($"Broker {leader} sends nothing from offset {offset} of {_topic}-{partition} on, below the high watermark {response.HighWatermark}.");
+                if (offset != response.HighWatermark)
+                {
+                    throw new InvalidOperationException($"Broker {leader} sends nothing from offset {offset} of {_topic}-{partition} on, below the high watermark {response.HighWatermark}.");
+                }
+
+                return true;
             }
         }
     }

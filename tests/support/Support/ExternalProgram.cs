@@ -10,7 +10,15 @@ public sealed record ProgramResult(string Command, int ExitCode, string Output, 
 
     /// <returns>Its standard output.</returns>
     /// <exception cref="InvalidOperationException">The exit code is not 0. The message has all that it printed.</exception>
-    public string EnsureSuccess() => ExitCode == 0 ? Output : throw new InvalidOperationException($"{Command} ended with {ExitCode}: {Text}");
+    public string EnsureSuccess()
+    {
+        if (ExitCode != 0)
+        {
+            throw new InvalidOperationException($"{Command} ended with {ExitCode}: {Text}");
+        }
+
+        return Output;
+    }
 }
 
 /// <summary>Runs a program to its end. <see cref="RunningProgram"/> is for one that runs beside the test.</summary>

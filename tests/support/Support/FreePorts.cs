@@ -79,9 +79,12 @@ public static class FreePorts
             }
         }
 
-        return Blocks.Count > 0
-            ? Blocks[_repeated++ % Blocks.Count].First
-            : throw new InvalidOperationException($"Other test processes have all ports from {Lowest} to {Highest}: see {Folder}.");
+        if (Blocks.Count <= 0)
+        {
+            throw new InvalidOperationException($"Other test processes have all ports from {Lowest} to {Highest}: see {Folder}.");
+        }
+
+        return Blocks[_repeated++ % Blocks.Count].First;
     }
 
     private static bool IsFree(int port)

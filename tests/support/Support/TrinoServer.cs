@@ -60,7 +60,12 @@ public sealed class TrinoServer : IDisposable
             rows.AddRange(page["data"]?.AsArray().Select(row => row!.ToJsonString()) ?? []);
         }
 
-        return page["error"] is { } error ? throw new InvalidOperationException($"{statement}: {error["message"]}") : rows;
+        if (page["error"] is { } error)
+        {
+            throw new InvalidOperationException($"{statement}: {error["message"]}");
+        }
+
+        return rows;
     }
 
     public void Dispose()

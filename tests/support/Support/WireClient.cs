@@ -81,9 +81,12 @@ public sealed class WireClient : IDisposable
             return null;
         }
 
-        return Frames.TryDecode(key, version, correlation, frame, out var response)
-            ? response
-            : throw new InvalidDataException($"{key} {version}: the response cannot be decoded");
+        if (!Frames.TryDecode(key, version, correlation, frame, out var response))
+        {
+            throw new InvalidDataException($"{key} {version}: the response cannot be decoded");
+        }
+
+        return response;
     }
 
     private byte[]? ReadFrame()

@@ -23,9 +23,16 @@ public sealed class WireLog(string servers, string topic)
     }
 
     /// <returns>The batch's offset.</returns>
-    public long Append(byte[] batch) => Produce(batch) is var response && response.ErrorCode == ErrorCode.None
-        ? response.BaseOffset
-        : throw new InvalidOperationException($"{topic} refuses a batch with {response.ErrorCode}: {response.ErrorMessage}");
+    public long Append(byte[] batch)
+    {
+        var response = Produce(batch);
+        if (response.ErrorCode != ErrorCode.None)
+        {
+            throw new InvalidOperationException($"{topic} refuses a batch with {response.ErrorCode}: {response.ErrorMessage}");
+        }
+
+        return response.BaseOffset;
+    }
 
     public FetchResponse.PartitionData Fetch(long offset, bool committed = false)
     {
@@ -75,7 +82,8 @@ public sealed class WireLog(string servers, string topic)
     private T RequestFromLeader<T>(Func<WireClient, T?> ask, Func<T, ErrorCode> errorOf)
         where T : class
     {
-        var (result, last) = (default(T), "no broker responds");
+        var result = default(T);
+        var last = "no broker responds";
         Wait.Until(() => servers.Split(',').Any(Results), () => $"a leader of {topic}; {last}");
         return result!;
 

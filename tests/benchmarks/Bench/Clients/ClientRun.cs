@@ -22,7 +22,8 @@ internal sealed record ClientRun(string Client, string Run, Workload Workload, l
     public static async Task<ClientRun> MeasureAsync(string client, string name, Workload workload, long records, Func<Task<TimeSpan>> run)
     {
         GC.Collect();
-        var (cpu, allocated) = (Process.GetCurrentProcess().TotalProcessorTime, GC.GetTotalAllocatedBytes());
+        var cpu = Process.GetCurrentProcess().TotalProcessorTime;
+        var allocated = GC.GetTotalAllocatedBytes();
         var elapsed = await run();
         return new ClientRun(
             client, name, workload, records, elapsed, Process.GetCurrentProcess().TotalProcessorTime - cpu, GC.GetTotalAllocatedBytes() - allocated);

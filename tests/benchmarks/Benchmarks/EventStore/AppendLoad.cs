@@ -15,7 +15,9 @@ internal sealed class AppendLoad(IEventStore store, int writerCount)
 
     public async Task<Round> RunAsync(TimeSpan duration)
     {
-        var (serverCpu, clientCpu, began) = (store.ServerCpu, Environment.CpuUsage.TotalTime, Stopwatch.GetTimestamp());
+        var serverCpu = store.ServerCpu;
+        var clientCpu = Environment.CpuUsage.TotalTime;
+        var began = Stopwatch.GetTimestamp();
         var times = await Task.WhenAll(_writers.Select(writer => Task.Run(() => writer.AppendAsync(began, duration))));
         var elapsed = Stopwatch.GetElapsedTime(began);
         clientCpu = Environment.CpuUsage.TotalTime - clientCpu;
@@ -34,7 +36,8 @@ internal sealed class AppendLoad(IEventStore store, int writerCount)
             await writer.CheckAsync();
         }
 
-        var (stored, acknowledged) = (await store.CountAsync(), _writers.Sum(writer => writer.Acknowledged));
+        var stored = await store.CountAsync();
+        var acknowledged = _writers.Sum(writer => writer.Acknowledged);
         if (stored != acknowledged)
         {
             throw new InvalidDataException($"{store.Name} has {stored} events, and has acknowledged {acknowledged}.");

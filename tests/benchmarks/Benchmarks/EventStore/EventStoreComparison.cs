@@ -26,7 +26,8 @@ internal static class EventStoreComparison
         {
             foreach (var part in options.Parts.Distinct())
             {
-                var (name, hasFsync) = ($"events_{part.Replace('-', '_')}", part == "fsync");
+                var name = $"events_{part.Replace('-', '_')}";
+                var hasFsync = part == "fsync";
                 await using var ours = await MilenaEventStore.CreateAsync(node, name, hasFsync, options);
                 await using var theirs = await PostgresEventStore.CreateAsync(server, name, hasFsync, part == "reads" ? 1 : options.Writers);
                 await (part == "reads" ? ReadComparison.RunAsync(ours, theirs, options.Keys) : CompareAppendsAsync(ours, theirs, hasFsync, options));

@@ -50,7 +50,8 @@ internal static class ReadComparison
             Console.WriteLine(FormattableString.Invariant($"{side.Store.Name,-12}{time.MedianMs,9:F3}{time.P99Ms,9:F3}{cpu,12:F3}"));
         }
 
-        var (other, own) = (times[0], times[1]);
+        var other = times[0];
+        var own = times[1];
         Console.WriteLine(FormattableString.Invariant($"{"ratio",-12}{own.MedianMs / other.MedianMs,9:F2}{own.P99Ms / other.P99Ms,9:F2}"));
     }
 

@@ -112,6 +112,11 @@ internal sealed class FlinkRunner : IDisposable
     {
         await _driver.StandardInput.WriteLineAsync(string.Join('\t', command).ReplaceLineEndings(" "));
         var response = await _driver.StandardOutput.ReadLineAsync() ?? "error The JVM has ended.";
-        return response.StartsWith("ok ", StringComparison.Ordinal) ? response[3..] : throw new InvalidOperationException(response);
+        if (!response.StartsWith("ok ", StringComparison.Ordinal))
+        {
+            throw new InvalidOperationException(response);
+        }
+
+        return response[3..];
     }
 }

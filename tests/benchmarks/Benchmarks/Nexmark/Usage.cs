@@ -13,7 +13,8 @@ internal sealed record Usage(TimeSpan Cpu, long PeakBytes)
     {
         using var process = Process.GetProcessById(processId);
         await WhenIdleAsync(process);
-        var (before, peakBytes) = (process.TotalProcessorTime, 0L);
+        var before = process.TotalProcessorTime;
+        var peakBytes = 0L;
         var running = work();
         do
         {

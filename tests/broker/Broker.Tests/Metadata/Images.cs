@@ -127,7 +127,8 @@ internal static class Images
 
     private static IMessage RandomCredential(MetadataImage image, Random random)
     {
-        var (user, mechanism) = ($"user{random.Next(3)}", (sbyte)random.Next(1, 3));
+        var user = $"user{random.Next(3)}";
+        var mechanism = (sbyte)random.Next(1, 3);
         return image.Access.Users.GetValueOrDefault(user)?[(ScramHash)mechanism] is not null && random.Next(2) == 0
             ? new RemoveUserScramCredentialRecord { Name = user, Mechanism = mechanism }
             : new UserScramCredentialRecord

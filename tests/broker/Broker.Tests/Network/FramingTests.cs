@@ -79,7 +79,8 @@ public class FramingTests : SocketTest
         client.Send(ApiKey.Fetch, 12, 1, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
         var connection = server.Dispatcher[1].Context.Connection;
-        var (woken, other) = (0, 0);
+        var woken = 0;
+        var other = 0;
         using var watch = connection.OnWake(() => woken++);
         using (connection.OnWake(() => other++))
         {

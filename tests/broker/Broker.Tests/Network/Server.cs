@@ -16,8 +16,14 @@ internal sealed class Server : IAsyncDisposable
 {
     private readonly KafkaListener _listener;
 
-    private Server(KafkaListener listener, FakeTimeProvider time, ConnectionQuota quota, ByteBudget budget, ParkingDispatcher dispatcher) =>
-        (_listener, Time, Quota, Budget, Dispatcher) = (listener, time, quota, budget, dispatcher);
+    private Server(KafkaListener listener, FakeTimeProvider time, ConnectionQuota quota, ByteBudget budget, ParkingDispatcher dispatcher)
+    {
+        _listener = listener;
+        Time = time;
+        Quota = quota;
+        Budget = budget;
+        Dispatcher = dispatcher;
+    }
 
     public FakeTimeProvider Time { get; }
 

@@ -30,7 +30,8 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
 
     public bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
     {
-        (file, start) = (null, 0);
+        file = null;
+        start = 0;
         return showsFile && inner.TryGetFile(out file, out start);
     }
 

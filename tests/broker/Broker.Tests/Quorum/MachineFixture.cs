@@ -58,7 +58,8 @@ internal sealed class MachineFixture
         {
             if (output is QuorumOutput.WriteElectionState write)
             {
-                (_lastVersion, _lastWritten) = (write.Version, write.State);
+                _lastVersion = write.Version;
+                _lastWritten = write.State;
             }
 
             Outputs.Add(output);

@@ -101,10 +101,12 @@ public sealed class QuorumLogTests : IDiskErrorSink
     [Fact]
     public void A_crash_while_a_snapshot_takes_the_logs_place_leaves_the_old_history_or_the_new_one()
     {
-        var (kept, replaced) = (0, 0);
+        var kept = 0;
+        var replaced = 0;
         for (var seed = 0; seed < 300; seed++)
         {
-            var (disk, random) = (new FaultyDisk(), new Random(seed));
+            var disk = new FaultyDisk();
+            var random = new Random(seed);
             var environment = new LogEnvironment(disk, TestClock.Create(), random, this);
             var settings = new MetadataLogSettings { SegmentBytes = 200 };
             var id = new SnapshotId(6, 5);

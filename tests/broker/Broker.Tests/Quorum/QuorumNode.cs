@@ -73,7 +73,8 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
 
         Topics.Clear();
         Store = new MetadataStore();
-        (LeadsInEpoch, Snapshots) = (0, 0);
+        LeadsInEpoch = 0;
+        Snapshots = 0;
         var environment = new LogEnvironment(PhysicalDisk.Instance, StallFreeClock.Instance, new Random(Id), this);
         var self = new QuorumIdentity("cluster", Voter.Key, Voter.Endpoints);
         var log = QuorumLog.Open(_directory, _wasClean, environment, LogSettings);

@@ -22,7 +22,8 @@ public sealed class AbandonedAppendTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(1, [TestNetwork.Controller, 2, 3]);
-        var (node, replica) = (cluster.Nodes[1], cluster.Nodes[1].Find(Orders)!);
+        var node = cluster.Nodes[1];
+        var replica = cluster.Nodes[1].Find(Orders)!;
         var waiting = ProduceAsync(node, replica.Id.TopicId);
         await cluster.WhenAsync("the batch is appended", () => replica.Log.LogEndOffset == 2);
         switch (what)

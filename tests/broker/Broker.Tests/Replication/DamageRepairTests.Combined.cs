@@ -115,7 +115,8 @@ public sealed partial class DamageRepairTests
             await cluster.SyncedAsync(Orders);
         }
 
-        var (aborted, next) = (AbortedOf(cluster.Nodes[3].Find(Orders)!), log.NextSegmentBase(0)!.Value);
+        var aborted = AbortedOf(cluster.Nodes[3].Find(Orders)!);
+        var next = log.NextSegmentBase(0)!.Value;
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);

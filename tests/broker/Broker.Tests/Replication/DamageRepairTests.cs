@@ -42,7 +42,8 @@ public sealed partial class DamageRepairTests
             await writer.WriteAsync(random.Next(10, 50));
             await cluster.SyncedAsync(Orders);
             var log = cluster.LeaderOf(Orders)!.Find(Orders)!;
-            var (bytes, aborted) = (TestCluster.Bytes(log), AbortedOf(log));
+            var bytes = TestCluster.Bytes(log);
+            var aborted = AbortedOf(log);
             var victim = TestCluster.Ids[random.Next(3)];
             var moment = (Moment)random.Next(5);
             done.Add($"broker {victim}, {moment}");
@@ -87,7 +88,8 @@ public sealed partial class DamageRepairTests
         {
             for (var left = 80; left > 0; left--)
             {
-                var (key, value) = ($"key {random.Next(40)}", random.Next(3) == 0 ? null : $"value {random.Next()}");
+                var key = $"key {random.Next(40)}";
+                var value = random.Next(3) == 0 ? null : $"value {random.Next()}";
                 await cluster.AppendAsync(Orders, CompactedReplicaTests.Batch(key, value));
                 state.Remove(key);
                 if (value is not null)

@@ -69,7 +69,8 @@ public sealed class DirectoryFailureTests
         await using var cluster = TestCluster.Start(partitions);
         var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
         await Task.WhenAll(all.Select(cluster.SyncedAsync));
-        var (node, healthy) = (cluster.Nodes[1], all[^1]);
+        var node = cluster.Nodes[1];
+        var healthy = all[^1];
         var healthyFolder = node.Find(healthy)!.Log.Folder;
         // Without a descriptor the operation fails and the directory stays online, so that each replica meets the error by itself.
         cluster.DiskOf(1).Fault = (_, path) =>

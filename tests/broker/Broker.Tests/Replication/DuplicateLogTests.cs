@@ -18,7 +18,8 @@ public sealed class DuplicateLogTests
     {
         using (var moving = Start())
         {
-            var (from, to) = (moving.All[0], moving.All[1]);
+            var from = moving.All[0];
+            var to = moving.All[1];
             var log = moving.Open(Orders, Topic, new LogSettings(), from.Identity.DirectoryId, new HashSet<string>());
             log.Append(Batches.Plain(5), 0);
             log.AdvanceLogStartOffset(3);

@@ -31,7 +31,9 @@ public sealed class EligibleLeaderModelTests
     [Fact]
     public void What_the_model_is_about_comes_about()
     {
-        var (cleanElections, eligible, committed) = (0, 0, 0);
+        var cleanElections = 0;
+        var eligible = 0;
+        var committed = 0;
         foreach (var seed in Enumerable.Range(1, 20))
         {
             var run = new EligibleLeadersRun(new Random(seed));
@@ -42,7 +44,8 @@ public sealed class EligibleLeaderModelTests
                 eligible += run.Partition.EligibleLeaderReplicas.IsEmpty ? 0 : 1;
             }
 
-            (cleanElections, committed) = (cleanElections + run.ElectionsOfEligible, committed + run.EverCommitted);
+            cleanElections = cleanElections + run.ElectionsOfEligible;
+            committed = committed + run.EverCommitted;
         }
 
         Assert.True(cleanElections > 20, $"Only {cleanElections} eligible replicas were elected.");

@@ -27,7 +27,8 @@ public sealed class FetchSessionEvictionTests
     [Fact]
     public void Neither_a_consumer_nor_another_follower_takes_the_place_of_a_follower()
     {
-        var (first, second) = (Begin(follower: 2), Begin(follower: 3));
+        var first = Begin(follower: 2);
+        var second = Begin(follower: 3);
         Assert.Equal((0, 0), (Begin(), Begin(follower: 4)));
         Assert.Equal((true, true), (Lives(first), Lives(second)));
     }
@@ -35,7 +36,8 @@ public sealed class FetchSessionEvictionTests
     [Fact]
     public void A_consumer_takes_the_place_of_nobody_but_a_session_that_has_been_idle_for_two_minutes()
     {
-        var (first, second) = (Begin(), Begin(follower: 2));
+        var first = Begin();
+        var second = Begin(follower: 2);
         _clock.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(0, Begin());
         Assert.True(Lives(second));

@@ -96,7 +96,8 @@ public sealed class FollowerFetchTests
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
         var request = Request(node, 18, replicaId: -1, -1, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000);
-        (request.MinBytes, request.MaxBytes) = (1 << 20, 10);
+        request.MinBytes = 1 << 20;
+        request.MaxBytes = 10;
         Assert.False(((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0].Records.IsEmpty);
     }
 

@@ -113,14 +113,16 @@ public sealed class FollowerSessionTests
         leader.ClaimedEpoch = 999;
         await leader.FetchAsync(At(0));
         Assert.Equal(0, leader.Session.Id);
-        (leader.Session, leader.ClaimedEpoch) = (session, null);
+        leader.Session = session;
+        leader.ClaimedEpoch = null;
         Assert.Equal(ErrorCode.None, (await leader.FetchAsync()).ErrorCode);
     }
 
     [Fact]
     public async Task A_small_batch_soon_after_a_response_waits_and_takes_along_what_comes_meanwhile()
     {
-        var (clock, pause) = (new FakeTimeProvider(), TimeSpan.FromMilliseconds(8));
+        var clock = new FakeTimeProvider();
+        var pause = TimeSpan.FromMilliseconds(8);
         await using var leader = await StartAsync(clock);
         leader.GatherFor(pause, clock);
         await leader.FetchAsync(At(0), At(1));
@@ -136,7 +138,8 @@ public sealed class FollowerSessionTests
     [Fact]
     public async Task Fetches_that_are_hurried_are_served_no_more_often_than_others()
     {
-        var (clock, pause) = (new FakeTimeProvider(), TimeSpan.FromMilliseconds(8));
+        var clock = new FakeTimeProvider();
+        var pause = TimeSpan.FromMilliseconds(8);
         await using var leader = await StartAsync(clock);
         leader.GatherFor(pause, clock);
         await leader.FetchAsync(At(0), At(1));

@@ -42,7 +42,8 @@ public sealed class PartitionLeaderModelTests
 
         public Run(Random random)
         {
-            (_random, _minInSync) = (random, random.Next(1, 3));
+            _random = random;
+            _minInSync = random.Next(1, 3);
             _leader = Lead(_committed, interrupted: null);
         }
 

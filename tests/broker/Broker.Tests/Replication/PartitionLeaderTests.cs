@@ -83,7 +83,8 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_caught_up_follower_whose_log_directory_is_offline_is_not_waited_for()
     {
-        var (online, failed) = (new Guid(2, 1, 0, new byte[8]), new Guid(2, 2, 0, new byte[8]));
+        var online = new Guid(2, 1, 0, new byte[8]);
+        var failed = new Guid(2, 2, 0, new byte[8]);
         _brokers[2] = _brokers[2] with { LogDirectories = [online, failed] };
         var leader = Lead([1, 2]);
         leader.Appended(10);

@@ -24,12 +24,14 @@ public sealed class PowerCutTests
     public async Task Every_replica_of_a_compacted_topic_has_the_acknowledged_state_when_one_broker_at_a_time_loses_power(int seed)
     {
         await using var cluster = CompactedReplicaTests.Start(seed);
-        var (random, state) = (new Random(seed), new SortedDictionary<string, string>(StringComparer.Ordinal));
+        var random = new Random(seed);
+        var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
         async Task WriteAsync()
         {
             for (var left = random.Next(60); left > 0; left--)
             {
-                var (key, value) = ($"key {random.Next(30)}", random.Next(3) == 0 ? null : $"value {random.Next()}");
+                var key = $"key {random.Next(30)}";
+                var value = random.Next(3) == 0 ? null : $"value {random.Next()}";
                 await cluster.AppendAsync(Orders, CompactedReplicaTests.Batch(key, value));
                 state.Remove(key);
                 if (value is not null)
@@ -58,7 +60,8 @@ public sealed class PowerCutTests
         const int partitions = 20;
         await using var cluster = CompactedReplicaTests.Start(seed);
         cluster.Controller.CreateTopic(Offsets.Topic, 1, [1]);
-        var (random, offset) = (new Random(seed), 0L);
+        var random = new Random(seed);
+        var offset = 0L;
         for (var cut = 0; cut < 5; cut++)
         {
             await using (var groups = new Coordinator(cluster.Nodes[1], Offsets, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid)))
@@ -90,7 +93,8 @@ public sealed class PowerCutTests
     {
         await using var cluster = TestCluster.Start(seed: seed, settings: ("log.segment.bytes", "10000000"));
         cluster.Controller.CreateTopic(ShareStates.Topic, 1, TestCluster.Ids);
-        var (topicId, start) = (Guid.NewGuid(), 0L);
+        var topicId = Guid.NewGuid();
+        var start = 0L;
         await using (var shares = ShareCoordinatorOf(cluster.Nodes[1]))
         {
             var initialize = new InitializeShareGroupStateRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };

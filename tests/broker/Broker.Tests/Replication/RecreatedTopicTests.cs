@@ -47,7 +47,8 @@ public sealed class RecreatedTopicTests
     {
         await using var cluster = TestCluster.Start();
         await cluster.SyncedAsync(Orders);
-        var (node, deleted) = (cluster.Nodes[1], cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id);
+        var node = cluster.Nodes[1];
+        var deleted = cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id;
         var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var goesOn = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>

@@ -51,7 +51,8 @@ public sealed class ReplicaMoveTests
     {
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
-        var (node, replica) = (cluster.Nodes[1], cluster.Nodes[1].Find(Orders)!);
+        var node = cluster.Nodes[1];
+        var replica = cluster.Nodes[1].Find(Orders)!;
         async Task<ErrorCode> AppendAsync(byte[] batch, AppendOrigin origin, long entry)
         {
             var reply = new AppendCompletion();

@@ -25,7 +25,8 @@ public sealed class ReplicaRecoveryTests
         await cluster.AppendAsync(Orders, Batches.Plain(3));
         await cluster.AppendAsync(Orders, Batches.Plain(3));
         await cluster.SyncedAsync(Orders);
-        var (node, id) = (cluster.Nodes[2], cluster.Nodes[2].Find(Orders)!.Id);
+        var node = cluster.Nodes[2];
+        var id = cluster.Nodes[2].Find(Orders)!.Id;
         await node.StopActorsAsync();
         cluster.Network.Isolate(2, [1, 3]);
         using var system = ActorSystem.Create("recovery", TestNode.AkkaWith(typeof(ScriptedJournal)));
@@ -133,7 +134,8 @@ public sealed class ReplicaRecoveryTests
         {
             await cluster.AppendAsync(Orders, Batches.Plain(random.Next(1, 5), random.Next(800)));
             await cluster.SyncedAsync(Orders);
-            var (id, leader) = (TestCluster.Ids[random.Next(3)], cluster.LeaderOf(Orders)!.Find(Orders)!);
+            var id = TestCluster.Ids[random.Next(3)];
+            var leader = cluster.LeaderOf(Orders)!.Find(Orders)!;
             await (random.Next(5) switch
             {
                 0 => DeleteAsync(leader, random.NextInt64(leader.HighWatermark + 1)),
@@ -145,7 +147,8 @@ public sealed class ReplicaRecoveryTests
             {
                 // A follower may move its start meanwhile: compare only while the files stand still.
                 var replica = await RoleAsync(node);
-                var (files, state) = (ReplicaFactJournal.HeadOf(replica.Log), replica.History);
+                var files = ReplicaFactJournal.HeadOf(replica.Log);
+                var state = replica.History;
                 if (files == ReplicaFactJournal.HeadOf(replica.Log))
                 {
                     Assert.Equal(files.LogStartOffset, state.LogStartOffset);

@@ -93,7 +93,8 @@ public sealed class ReplicationQuotaTests
         const int atOnce = 3_000;
         const int limit = 1_000;
         var quota = new ReplicationQuota(_time, windows: 11, window: Second) { BytesPerSecond = limit };
-        var (sent, passed) = (0L, TimeSpan.Zero);
+        var sent = 0L;
+        var passed = TimeSpan.Zero;
         for (var piece = 0; piece < 100; piece++)
         {
             passed += quota.Pause;

@@ -101,7 +101,8 @@ public sealed class ReplicationThrottleTests
 
         await Wait.UntilAsync(() =>
         {
-            var (passed, fetched) = (clock.GetElapsedTime(began), BatchBytes * (cluster.Nodes[3].Find(Throttled)?.Log.LogEndOffset ?? 0));
+            var passed = clock.GetElapsedTime(began);
+            var fetched = BatchBytes * (cluster.Nodes[3].Find(Throttled)?.Log.LogEndOffset ?? 0);
             Assert.InRange(fetched, 0, (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + BatchBytes);
             clock.Advance(TimeSpan.FromMilliseconds(200));
             return fetched == BatchBytes * EndOn(cluster, 1, Throttled);

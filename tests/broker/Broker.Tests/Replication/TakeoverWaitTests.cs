@@ -123,7 +123,12 @@ public sealed class TakeoverWaitTests
         {
             // The cap keeps a stalled test within the time for which a takeover waits.
             if (Interlocked.Increment(ref _requests) <= 3) Interlocked.Add(ref _skipped, (long)step.TotalSeconds * TimestampFrequency);
-            return responds ? new(new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower }) : throw Failure();
+            if (!responds)
+            {
+                throw Failure();
+            }
+
+            return new(new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower });
         }
     }
 }

@@ -20,7 +20,8 @@ public sealed class TierLoopTests
         var time = new FakeTimeProvider();
         using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
         using var end = new CancellationTokenSource();
-        var (damaged, whole) = (0, 0);
+        var damaged = 0;
+        var whole = 0;
         var tried = new TestSignal();
         var running = new TierLoop<string>(store, 2, name => name, time, NullLogger.Instance).RunAsync(
             () => ["damaged", "whole"],
@@ -28,7 +29,12 @@ public sealed class TierLoopTests
             {
                 var count = name == "whole" ? Interlocked.Increment(ref whole) : Interlocked.Increment(ref damaged);
                 tried.Notify();
-                return name == "whole" ? Task.FromResult(false) : throw new InvalidDataException($"try {count}");
+                if (name != "whole")
+                {
+                    throw new InvalidDataException($"try {count}");
+                }
+
+                return Task.FromResult(false);
             },
             () => Moment,
             end.Token);
@@ -59,7 +65,8 @@ public sealed class TierLoopTests
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         await using var cluster = TestCluster.Start(partitions: 2);
         cluster.Controller.Configure(TestCluster.Topic, "remote.storage.enable", "true");
-        var (copied, other) = (new TopicPartition(TestCluster.Topic, 0), new TopicPartition(TestCluster.Topic, 1));
+        var copied = new TopicPartition(TestCluster.Topic, 0);
+        var other = new TopicPartition(TestCluster.Topic, 1);
         for (var i = 0; i < 5; i++)
         {
             await cluster.AppendAsync(copied, Batches.Plain(1, 1000));

@@ -19,7 +19,9 @@ internal sealed class Faults
     public Faults(SimulatedCluster cluster, bool changesVoters, int badDisks)
     {
         _badDisks = [.. cluster.Nodes.Take(badDisks)];
-        (_cluster, _changesVoters, _random) = (cluster, changesVoters, cluster.Random);
+        _cluster = cluster;
+        _changesVoters = changesVoters;
+        _random = cluster.Random;
         Next();
     }
 

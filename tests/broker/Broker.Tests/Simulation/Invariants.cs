@@ -90,7 +90,8 @@ internal sealed class MonotonicHighWatermark : Invariant
                 continue;
             }
 
-            var (key, now) = ((node.Id, node.Incarnation), node.Machine!.HighWatermark);
+            var key = (node.Id, node.Incarnation);
+            var now = node.Machine!.HighWatermark;
             Require(now >= _seen.GetValueOrDefault(key), $"{node} went back from {_seen[key]} to {now}");
             _seen[key] = now;
         }

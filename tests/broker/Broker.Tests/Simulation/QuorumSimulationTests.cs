@@ -37,7 +37,8 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
     {
         var cluster = new SimulatedCluster(seed: 1, voters: 3, observers: 1);
         Assert.True(cluster.Run(5_000, () => cluster.CommittedOffset > 0), "no leader decided anything within 5 s");
-        var (epoch, committed) = (cluster.Nodes.Max(node => node.Machine!.Epoch), cluster.CommittedOffset);
+        var epoch = cluster.Nodes.Max(node => node.Machine!.Epoch);
+        var committed = cluster.CommittedOffset;
         cluster.Run(600_000);
         Assert.Equal(epoch, cluster.Nodes.Max(node => node.Machine!.Epoch));
         Assert.True(cluster.CommittedOffset > committed + 10_000, $"only {cluster.CommittedOffset - committed} offsets were decided in ten minutes");
@@ -46,7 +47,10 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
     private void RunSeeds(int firstSeed, Func<int, Scenario> scenario)
     {
         var only = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : (int?)null;
-        var (steps, committed, elections, snapshots) = (0L, 0L, 0L, 0L);
+        var steps = 0L;
+        var committed = 0L;
+        var elections = 0L;
+        var snapshots = 0L;
         foreach (var seed in only is { } number ? [number] : Enumerable.Range(firstSeed, Seeds))
         {
             var run = scenario(seed);

@@ -149,7 +149,8 @@ internal sealed class SimulatedCluster
         for (var i = CommittedBatches.Count; i < node.Disk.Log.Count && node.Disk.Log[i].EndOffset <= machine.HighWatermark; i++)
         {
             CommittedBatches.Add(node.Disk.Log[i]);
-            (CommittedInEpoch, CommittedBy) = (machine.Epoch, node);
+            CommittedInEpoch = machine.Epoch;
+            CommittedBy = node;
         }
 
         foreach (var mine

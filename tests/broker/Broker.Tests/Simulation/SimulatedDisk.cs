@@ -9,8 +9,13 @@ internal sealed class Batch
 {
     private readonly byte[] _bytes;
 
-    private Batch(byte[] bytes, in RecordBatchHeader header) =>
-        (_bytes, BaseOffset, EndOffset, Epoch) = (bytes, header.BaseOffset, header.NextOffset, header.LeaderEpoch);
+    private Batch(byte[] bytes, in RecordBatchHeader header)
+    {
+        _bytes = bytes;
+        BaseOffset = header.BaseOffset;
+        EndOffset = header.NextOffset;
+        Epoch = header.LeaderEpoch;
+    }
 
     public ReadOnlyMemory<byte> Bytes => _bytes;
 
@@ -124,7 +129,11 @@ internal sealed class SimulatedDisk
 
     public void ElectionWriteBegan(ElectionState state) => _writing = state;
 
-    public void ElectionWritten(ElectionState state) => (DurableElection, _writing) = (state, null);
+    public void ElectionWritten(ElectionState state)
+    {
+        DurableElection = state;
+        _writing = null;
+    }
 
     /// <summary>Power loss: of what was not synced nothing is left, or by chance a part; a truncation that was not synced may be undone.</summary>
     public void Crash(Random random)
@@ -199,7 +208,8 @@ internal sealed class SimulatedDisk
 
     private int IndexOf(long offset)
     {
-        var (low, high) = (0, Log.Count);
+        var low = 0;
+        var high = Log.Count;
         while (low < high)
         {
             var middle = (low + high) / 2;

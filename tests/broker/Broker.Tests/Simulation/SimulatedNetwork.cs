@@ -16,7 +16,9 @@ internal sealed class SimulatedNetwork(SimulatedClock clock, Random random)
     public void Heal()
     {
         _cut.Clear();
-        (DropShare, DoubleShare, MaxDelayMs) = (0, 0, 3);
+        DropShare = 0;
+        DoubleShare = 0;
+        MaxDelayMs = 3;
     }
 
     public void Carry(int from, int to, Action deliver)

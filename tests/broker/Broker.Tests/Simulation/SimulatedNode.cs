@@ -17,7 +17,8 @@ internal sealed class SimulatedNode
 
     public SimulatedNode(SimulatedCluster cluster, int id, VoterSet configured)
     {
-        (_cluster, _configured) = (cluster, configured);
+        _cluster = cluster;
+        _configured = configured;
         Identity = IdentityOf(id);
     }
 
@@ -54,7 +55,11 @@ internal sealed class SimulatedNode
     public void Start()
     {
         Incarnation++;
-        (_isSyncing, _isWritingElection, _electionToWrite, _part, _nextTickMs) = (false, false, null, null, long.MaxValue);
+        _isSyncing = false;
+        _isWritingElection = false;
+        _electionToWrite = null;
+        _part = null;
+        _nextTickMs = long.MaxValue;
         Disk.Restore();
         var outline = Outline();
         outline.Require(Disk.Extent);
@@ -258,7 +263,10 @@ internal sealed class SimulatedNode
         }
 
         _isSyncing = true;
-        var (generation, diskGeneration, count, end) = (log.Generation, Disk.Generation, Disk.Log.Count, log.EndOffset);
+        var generation = log.Generation;
+        var diskGeneration = Disk.Generation;
+        var count = Disk.Log.Count;
+        var end = log.EndOffset;
         var extent = log.ExtentOf(Identity.Key);
         Later(_cluster.Random.Next(DiskMs + 1), () =>
         {
@@ -276,7 +284,8 @@ internal sealed class SimulatedNode
             return;
         }
 
-        (_isWritingElection, _electionToWrite) = (true, null);
+        _isWritingElection = true;
+        _electionToWrite = null;
         Disk.ElectionWriteBegan(write.State);
         Later(_cluster.Random.Next(DiskMs + 1), () =>
         {

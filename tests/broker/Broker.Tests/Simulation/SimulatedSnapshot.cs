@@ -12,8 +12,13 @@ internal sealed class SimulatedSnapshot
 {
     private readonly byte[] _bytes;
 
-    private SimulatedSnapshot(SnapshotId id, byte[] bytes, VoterSet? voters, List<Batch> batches) =>
-        (Id, _bytes, Voters, Batches) = (id, bytes, voters, batches);
+    private SimulatedSnapshot(SnapshotId id, byte[] bytes, VoterSet? voters, List<Batch> batches)
+    {
+        Id = id;
+        _bytes = bytes;
+        Voters = voters;
+        Batches = batches;
+    }
 
     public SnapshotId Id { get; }
 

@@ -36,7 +36,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void The_log_with_the_largest_part_of_new_records_comes_first()
     {
-        var (much, little) = (Log("much"), Log("little"));
+        var much = Log("much");
+        var little = Log("little");
         Write(much, 10);
         Write(little, 10);
         Assert.True(_cleaner.CleanNext());
@@ -164,7 +165,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void Damaged_records_end_the_compaction_of_their_log_and_of_no_other()
     {
-        var (damaged, whole) = (Log("damaged"), Log("whole"));
+        var damaged = Log("damaged");
+        var whole = Log("whole");
         Write(damaged, 300);
         Write(whole, 100);
         _disk.CorruptByte(LogFiles.Path(damaged.Folder, 0, LogFiles.LogSuffix), 70);
@@ -209,7 +211,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_log_whose_disk_is_full_keeps_no_other_from_being_compacted()
     {
-        var (full, other) = (Log("full"), Log("other"));
+        var full = Log("full");
+        var other = Log("other");
         Write(full, 10);
         Write(other, 10);
         Assert.True(_cleaner.CleanNext());

@@ -128,7 +128,8 @@ public sealed class CompactionCrashTests
         private void Crash()
         {
             var fixture = _log.Fixture;
-            var (end, synced) = (_log.Log.LogEndOffset, _log.Log.RecoveryPoint);
+            var end = _log.Log.LogEndOffset;
+            var synced = _log.Log.RecoveryPoint;
             _log.Log.Dispose();
             fixture.Disk.Crash(_random);
             // What the log directory's checkpoints say may be as old as one likes.

@@ -131,7 +131,8 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
 
     private Written Write(Log log, Random random)
     {
-        var (key, value) = ($"key {random.Next(25)}", random.Next(5) == 0 ? null : $"value {random.Next()}");
+        var key = $"key {random.Next(25)}";
+        var value = random.Next(5) == 0 ? null : $"value {random.Next()}";
         var isTransactional = random.Next(4) == 0;
         using var builder = isTransactional
             ? new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true }

@@ -22,7 +22,8 @@ public sealed class IdempotenceCrashTests
     {
         var random = new Random(seed);
         var fixture = new LogFixture(new LogSettings { SegmentBytes = random.Next(200, 2000), IndexIntervalBytes = random.Next(300) }, seed);
-        var (leaderEpoch, checkpoint) = (0, 0L);
+        var leaderEpoch = 0;
+        var checkpoint = 0L;
         for (var step = 0; step < Steps; step++)
         {
             switch (random.Next(12))
@@ -79,7 +80,9 @@ public sealed class IdempotenceCrashTests
         var known = all.FindAll(batch => batch!.Value.ProducerEpoch == all[^1]!.Value.ProducerEpoch);
         foreach (var (index, batch) in known.Index())
         {
-            var (epoch, sequence, records) = (batch!.Value.ProducerEpoch, batch.Value.BaseSequence, batch.Value.RecordCount);
+            var epoch = batch!.Value.ProducerEpoch;
+            var sequence = batch.Value.BaseSequence;
+            var records = batch.Value.RecordCount;
             var again = log.Append(Batches.Idempotent(producer, epoch, sequence, records), leaderEpoch);
             if (index < known.Count - Remembered)
             {

@@ -19,7 +19,8 @@ public sealed class KeyIndexTests
     [MemberData(nameof(Seeds))]
     public async Task Reads_by_key_equal_the_log_whatever_happens_to_it(int seed)
     {
-        var (log, random) = (new CompactedLog(Indexed, seed), new Random(seed));
+        var log = new CompactedLog(Indexed, seed);
+        var random = new Random(seed);
         var compacts = seed % 2 == 0;
         if (!compacts) log.Log.UpdateSettings(log.Fixture.Settings = Indexed);
         var keys = Enumerable.Range(0, seed % 3 == 0 ? 3 : 40).Select(key => key == 0 ? "" : $"key {key}").ToArray();
@@ -43,7 +44,8 @@ public sealed class KeyIndexTests
                     break;
                 case 14 when random.Next(3) == 0:
                     var cleaned = log.Log.Compaction.CleanedOffset;
-                    var (recoveryPoint, start) = (log.Log.RecoveryPoint, log.Log.LogStartOffset);
+                    var recoveryPoint = log.Log.RecoveryPoint;
+                    var start = log.Log.LogStartOffset;
                     log.Log.Dispose();
                     log.Fixture.Disk.Crash(random);
                     log.Fixture.Replace(log.Fixture.Open(cleanShutdown: false, recoveryPoint, start, cleaned));
@@ -82,7 +84,8 @@ public sealed class KeyIndexTests
             var all = log.Read(committedOnly: true).Where(record => record.Offset >= log.Log.LogStartOffset).ToLookup(record => record.Key);
             foreach (var key in keys)
             {
-                var (from, expected) = (random.Next(2) * random.NextInt64(log.Log.LogEndOffset + 1), all[key].ToList());
+                var from = random.Next(2) * random.NextInt64(log.Log.LogEndOffset + 1);
+                var expected = all[key].ToList();
                 var (version, found) = await ReadAsync(log.Log, key, from, pageRecords: random.Next(1, 300));
                 Assert.Equal(expected.Where(record => record.Offset >= from), found);
                 Assert.Equal(expected.LastOrDefault()?.Offset ?? log.Log.LogStartOffset - 1, version);

@@ -49,7 +49,8 @@ public sealed class ReplicaCompactionTests
         {
             _random = new Random(seed);
             _settings = new CleanerSettings { DedupeBufferSize = _random.Next(4, 60) * OffsetMap.EntryBytes };
-            (_leader, _follower) = (Replica(seed), Replica(seed + 1));
+            _leader = Replica(seed);
+            _follower = Replica(seed + 1);
         }
 
         public int Passes { get; private set; }
@@ -137,7 +138,8 @@ public sealed class ReplicaCompactionTests
         private void EndOne()
         {
             if (_open.Count == 0) return;
-            var (producerId, commits) = (_open.Order().First(), _random.Next(2) == 0);
+            var producerId = _open.Order().First();
+            var commits = _random.Next(2) == 0;
             _open.Remove(producerId);
             _written.Add(
                 new Written(Append(Batches.Marker(producerId, 0, commits, timestampMs: _leader.Environment.NowMs)), producerId, commits, "", null));

@@ -50,7 +50,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         using var system = ActorSystem.Create("configured", ConfigurationFactory
             .ParseString($"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
             .WithFallback(page.Split("```hocon")[1].Split("```")[0]).WithFallback("milena.committer.max-interval = 1s"));
-        var (usual, audit) = (ConsumerSettings<string, string>.Create(system), ConsumerSettings<string, string>.Create(system, "audit-consumer"));
+        var usual = ConsumerSettings<string, string>.Create(system);
+        var audit = ConsumerSettings<string, string>.Create(system, "audit-consumer");
         Assert.Equal(("billing", false, TimeSpan.FromSeconds(2)), (usual.Group, usual.Options.ReadCommitted, usual.RevokeTimeout));
         Assert.Equal(("audit", true, 100), (audit.Group, audit.Options.ReadCommitted, audit.Options.MaxBatchRecords));
         Assert.Equal(TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);

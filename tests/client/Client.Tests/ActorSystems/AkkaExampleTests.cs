@@ -20,7 +20,8 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Records_are_processed_and_committed()
     {
-        var (client, system) = (Client, System);
+        var client = Client;
+        var system = System;
         await SendOrdersAsync("orders");
 
         var settings = new ConsumerSettings<string, string>(client, Group: "billing");
@@ -43,9 +44,11 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Offsets_travel_as_the_context()
     {
-        var (system, sending) = (System, new ProducerSettings<string, string>(Client));
+        var system = System;
+        var sending = new ProducerSettings<string, string>(Client);
         await SendOrdersAsync("orders-paid");
-        var (settings, orders) = (new ConsumerSettings<string, string>(Client, Group: "receipting"), Subscriptions.Topics("orders-paid"));
+        var settings = new ConsumerSettings<string, string>(Client, Group: "receipting");
+        var orders = Subscriptions.Topics("orders-paid");
 
         var stream = MilenaConsumer.SourceWithOffsetContext(settings, orders)
             .Select(order => ProducerMessage.Single(new ProducerRecord<string, string>("receipts", order.Key, $"Paid: {order.Value}")))
@@ -65,9 +68,11 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public async Task Records_are_sent_in_transactions()
     {
-        var (system, sending) = (System, new ProducerSettings<string, string>(Client));
+        var system = System;
+        var sending = new ProducerSettings<string, string>(Client);
         await SendOrdersAsync("orders-due");
-        var (settings, orders) = (new ConsumerSettings<string, string>(Client, Group: "charging"), Subscriptions.Topics("orders-due"));
+        var settings = new ConsumerSettings<string, string>(Client, Group: "charging");
+        var orders = Subscriptions.Topics("orders-due");
 
         var stream = MilenaConsumer.TransactionalSource(settings, orders)
             .Select(message => ProducerMessage.Single(

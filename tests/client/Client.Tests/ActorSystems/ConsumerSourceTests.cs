@@ -67,7 +67,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     public async Task Each_partition_has_a_source_that_ends_when_another_member_gets_it()
     {
         await FillAsync("parts", 4, 100);
-        var (first, second) = (new Share(), new Share());
+        var first = new Share();
+        var second = new Share();
         var drainFirst = RunEachPartition("sharers", "parts", first);
         await first.WhenAsync(() => first.Sources == 4);
         var drainSecond = RunEachPartition("sharers", "parts", second);

@@ -24,7 +24,10 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await FillAsync(_name, partitions: 4, Count);
         var settings = Reading(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
         settings = settings with { Options = settings.Options with { Assignors = [isCooperative ? Assignor.CooperativeSticky : Assignor.Range] } };
-        var (allRead, moved, taken, passed) = (Signal(), Signal(), 0, 0);
+        var allRead = Signal();
+        var moved = Signal();
+        var taken = 0;
+        var passed = 0;
         var first = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
             .Select(message => Note(message, ++taken == 4 * Count ? allRead : null))
             .Buffer(4 * Count, OverflowStrategy.Backpressure)
@@ -110,7 +113,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await FillAsync(_name, partitions: 1, Count);
         var options = Reading(_name).Options with { InstanceId = "first" };
         options = notices ? options : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
-        var (read, lost, goesOn) = (Signal(), Signal(), Signal());
+        var read = Signal();
+        var lost = Signal();
+        var goesOn = Signal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
         var first = Run(MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(1, async message =>
         {

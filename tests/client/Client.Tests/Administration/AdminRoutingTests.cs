@@ -48,9 +48,13 @@ public sealed class AdminRoutingTests
         await cluster.WhenMetadataIsAppliedAsync();
         await Wait.WhenAsync(cluster.NextChange, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition));
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
-        async Task<bool> HasMoved() =>
-            (await admin.DescribeTopicAsync("spread")).Partitions[0] is var moved && moved.Leader == target[0]
+        async Task<bool> HasMoved()
+        {
+            var moved = (await admin.DescribeTopicAsync("spread")).Partitions[0];
+            return moved.Leader == target[0]
                 && moved.Replicas.SequenceEqual(target);
+        }
+
         await Wait.WhenAsync(cluster.NextChange, HasMoved, expected: "its preferred leader leads");
 
         // A voter leaves the quorum; the cluster itself sees to it that there are three again.

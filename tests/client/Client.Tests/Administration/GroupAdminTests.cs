@@ -40,7 +40,8 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
     public async Task Offsets_of_a_group_are_set_listed_and_deleted()
     {
         await Admin.CreateTopicAsync("offsets", partitions: 2);
-        var (first, second) = (new TopicPartition("offsets", 0), new TopicPartition("offsets", 1));
+        var first = new TopicPartition("offsets", 0);
+        var second = new TopicPartition("offsets", 1);
         (await Admin.AlterGroupOffsetsAsync("placed", new Dictionary<TopicPartition, long> { [first] = 7, [second] = 9 })).ThrowIfFailed();
         (await Admin.AlterGroupOffsetsAsync("placed", new Dictionary<TopicPartition, CommittedOffset> { [second] = new(10, Metadata: "by hand") }))
             .ThrowIfFailed();

@@ -51,7 +51,9 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     {
         await using var cluster = new ClusterLink(new OlderTransport(age), [new BrokerView(-1, "127.0.0.1", Server.Port)], new ClientOptions());
         var admin = new AdminClient(cluster);
-        var (topic, group, partition) = ($"old-{age}", $"old-group-{age}", new TopicPartition($"old-{age}", 0));
+        var topic = $"old-{age}";
+        var group = $"old-group-{age}";
+        var partition = new TopicPartition($"old-{age}", 0);
 
         await admin.CreateTopicAsync(topic, partitions: 1, replicationFactor: 1);
         await admin.CreatePartitionsAsync(topic, total: 2);
@@ -114,7 +116,9 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
 
         public OlderConnection(int age, ApiKey? absent, WireClient client)
         {
-            (_age, _absent, _client) = (age, absent, client);
+            _age = age;
+            _absent = absent;
+            _client = client;
             var request = new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "0" };
             _versions = new BrokerVersions(((ApiVersionsResponse)client.Ask(ApiKey.ApiVersions, 3, request)!).ApiKeys);
         }

@@ -37,7 +37,8 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     [SkippableFact]
     public async Task Quotas_are_set_for_a_user_a_client_and_everybody_else()
     {
-        var (alice, others) = (new QuotaEntity(User: "alice", ClientId: "importer"), new QuotaEntity(User: QuotaEntity.Default));
+        var alice = new QuotaEntity(User: "alice", ClientId: "importer");
+        var others = new QuotaEntity(User: QuotaEntity.Default);
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
         await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["consumer_byte_rate"] = null });

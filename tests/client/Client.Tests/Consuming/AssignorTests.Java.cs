@@ -48,13 +48,15 @@ public sealed partial class AssignorTests
             var group = new Group(
                 [.. recorded.Members.Select(member => SubscriptionOf(member) with { Owned = [.. (member.Assigned ?? []).Select(PartitionOf)] })],
                 TopicsOf(recorded));
-            var (ours, javas) = (Settle(Assignors[assignor], group), AssignmentOf(recorded));
+            var ours = Settle(Assignors[assignor], group);
+            var javas = AssignmentOf(recorded);
             // The first round of a cooperative rebalance does not show where the withheld partitions will go.
             if (javas.Values.Sum(partitions => partitions.Count) == group.Partitions.Count)
             {
                 foreach (var part in assignor == "range" ? group.CoPartitioned() : [group])
                 {
-                    var (our, java) = (part.CostOf(ours), part.CostOf(javas));
+                    var our = part.CostOf(ours);
+                    var java = part.CostOf(javas);
                     Assert.True(assignor == "range" ? our.RemoteReads <= java.RemoteReads : our.CompareTo(java) <= 0, $"{our}, Java {java}");
                 }
 
@@ -101,8 +103,15 @@ public sealed partial class AssignorTests
             : [.. Enumerable.Range(0, topic.Value).Select(partition => one.Racks[$"{topic.Key}-{partition}"].ToHashSet())],
     });
 
-    private static TopicPartition PartitionOf(string text) =>
-        TopicPartition.TryParse(text, out var partition) ? partition : throw new FormatException(text);
+    private static TopicPartition PartitionOf(string text)
+    {
+        if (!TopicPartition.TryParse(text, out var partition))
+        {
+            throw new FormatException(text);
+        }
+
+        return partition;
+    }
 
     private static Dictionary<string, List<TopicPartition>> AssignmentOf(Case recorded) =>
         recorded.Shares.ToDictionary(member => member.Key, member => member.Value.Select(PartitionOf).ToList());

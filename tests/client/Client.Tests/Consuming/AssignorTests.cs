@@ -35,7 +35,8 @@ public sealed partial class AssignorTests
             {
                 var units = part.Partitions.GroupBy(partition => partition.Partition, (_, unit) => unit.ToArray()).ToList();
                 Assert.All(units, unit => Assert.Single(assignment.Values, partitions => unit.Any(partitions.Contains)));
-                var (best, cost) = (part.AllAssignments(units).Min(part.CostOf), part.CostOf(assignment));
+                var best = part.AllAssignments(units).Min(part.CostOf);
+                var cost = part.CostOf(assignment);
                 Assert.Equal((seed, best), (seed, cost));
             }
         }
@@ -66,7 +67,8 @@ public sealed partial class AssignorTests
     [InlineData("chain")]
     public void A_thousand_members_share_50000_partitions_evenly_and_a_new_one_moves_only_its_own_part(string subscriptions)
     {
-        var (assignor, random) = (Assignor.CooperativeSticky, new Random(1));
+        var assignor = Assignor.CooperativeSticky;
+        var random = new Random(1);
         var topics = Enumerable.Range(0, 1000).ToDictionary(topic => $"t{topic}", _ => new AssignableTopic(50));
         string[] names = [.. topics.Keys];
         var group = new Group(
@@ -135,7 +137,8 @@ public sealed partial class AssignorTests
     /// <summary>Claims overlap, come from several generations, and name partitions and topics that are gone or no longer subscribed.</summary>
     private static Group RandomGroup(Assignor assignor, Random random, int maxMembers, int maxTopics, int maxPartitions)
     {
-        var (hasRacks, isUniform) = (random.Next(2) == 0, random.Next(3) == 0);
+        var hasRacks = random.Next(2) == 0;
+        var isUniform = random.Next(3) == 0;
         var topics = Enumerable.Range(0, random.Next(maxTopics) + 1).ToDictionary(topic => $"t{topic}", _ => RandomTopic());
         List<string> names = [.. topics.Keys, "deleted"];
         var count = random.Next(maxMembers) + 1;
@@ -196,7 +199,9 @@ public sealed partial class AssignorTests
         public (int Imbalance, int RemoteReads, int Moves) CostOf(Dictionary<string, List<TopicPartition>> assignment)
         {
             _racks ??= [.. Partitions.SelectMany(RacksOf)];
-            var (imbalance, remoteReads, moves) = (0, 0, 0);
+            var imbalance = 0;
+            var remoteReads = 0;
+            var moves = 0;
             foreach (var member in members)
             {
                 var partitions = assignment[member.MemberId].FindAll(partition => topics.ContainsKey(partition.Topic));

@@ -170,7 +170,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
         var joining = ReadToAsync(member, () => member.Assignment.Count == 1, "one partition");
         await ReadToAsync(other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
-        var (before, events) = (member.Assignment, _events.Count);
+        var before = member.Assignment;
+        var events = _events.Count;
         await member.DisposeAsync();
         await using var back = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
         await ReadToAsync(back, () => back.Assignment.Count == 1, "its partition");
@@ -210,7 +211,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     {
         CreateTopic("notes", 2);
         await SendAsync("notes", 0, 0, 5);
-        var (partition, other) = (new TopicPartition("notes", 0), new TopicPartition("notes", 1));
+        var partition = new TopicPartition("notes", 0);
+        var other = new TopicPartition("notes", 1);
         await using var consumer = Client.CreateConsumer<string, int>("noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Assign(partition);
         await consumer.NextAsync(Deadline);
@@ -267,7 +269,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     [InlineData(GroupProtocol.Consumer)]
     public async Task A_member_that_is_removed_while_it_revokes_some_partitions_loses_the_others(GroupProtocol protocol)
     {
-        var (kept, dropped, group) = ($"kept-{protocol}", $"dropped-{protocol}", $"removed-{protocol}");
+        var kept = $"kept-{protocol}";
+        var dropped = $"dropped-{protocol}";
+        var group = $"removed-{protocol}";
         CreateTopic(kept, 1);
         CreateTopic(dropped, 1);
         await using var consumer = Client.CreateConsumer<string, int>(

@@ -108,7 +108,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task No_record_comes_while_a_callback_goes_on_that_a_cancelled_call_has_begun()
     {
-        var (called, end) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var end = new TaskCompletionSource();
         _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1), HighWatermark = 9 };
         await using var consumer = Consumer(new ConsumerOptions());
         consumer.Subscribe([Partition.Topic], new RebalanceCallbacks
@@ -150,7 +151,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Records_that_lie_ready_are_given_before_the_error_that_ends_reading(bool isLeft)
     {
-        var (isRead, isRejected) = (false, false);
+        var isRead = false;
+        var isRejected = false;
         var isNoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.OnFetch = (_, offset, _) =>
         {

@@ -12,10 +12,12 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
     public async Task A_record_that_finds_no_memory_is_read_again(int unlucky)
     {
         var deadline = Wait.Token();
-        var (client, topic) = (milena.Broker.Client, $"memory-{unlucky}");
+        var client = milena.Broker.Client;
+        var topic = $"memory-{unlucky}";
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => client.SendAsync(topic, "key", number).AsTask()));
         await using var consumer = client.CreateConsumer([topic], group: null, keys: Serdes.For<string>(), values: new Numbers(unlucky));
-        var (read, failures) = (new List<int>(), 0);
+        var read = new List<int>();
+        var failures = 0;
 
         while (!read.Contains(3))
         {
@@ -40,7 +42,15 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
 
         public void Write(int value, IBufferWriter<byte> destination) => Serdes.For<int>().Write(value, destination);
 
-        public int Read(ReadOnlySpan<byte> bytes) =>
-            Serdes.For<int>().Read(bytes) is var number && number == unlucky && ++_tries <= 2 ? throw new InsufficientMemoryException() : number;
+        public int Read(ReadOnlySpan<byte> bytes)
+        {
+            var number = Serdes.For<int>().Read(bytes);
+            if (number == unlucky && ++_tries <= 2)
+            {
+                throw new InsufficientMemoryException();
+            }
+
+            return number;
+        }
     }
 }

@@ -143,7 +143,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     public async Task Paused_partitions_keep_what_was_fetched_and_others_go_on()
     {
         CreateTopic("pause", 2);
-        var (first, second) = (new TopicPartition("pause", 0), new TopicPartition("pause", 1));
+        var first = new TopicPartition("pause", 0);
+        var second = new TopicPartition("pause", 1);
         await SendAsync("pause", 0, 0, 10);
         await using var consumer = Client.CreateConsumer<string, int>();
         consumer.Assign(first, second);
@@ -160,7 +161,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     public async Task Partitions_are_added_and_taken_away_while_others_are_read()
     {
         CreateTopic("more", 2);
-        var (first, second) = (new TopicPartition("more", 0), new TopicPartition("more", 1));
+        var first = new TopicPartition("more", 0);
+        var second = new TopicPartition("more", 1);
         await using var consumer = Client.CreateConsumer<string, int>();
         consumer.Assign(first);
         await SendAsync("more", 0, 0, 2);

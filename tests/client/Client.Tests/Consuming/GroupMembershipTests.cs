@@ -20,7 +20,8 @@ public sealed class GroupMembershipTests
     {
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
-        var (place, before) = (consumer.GroupMetadata, Volatile.Read(ref _heartbeats));
+        var place = consumer.GroupMetadata;
+        var before = Volatile.Read(ref _heartbeats);
         await _heartbeat.WhenAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
         Assert.Equal(place, consumer.GroupMetadata);
     }

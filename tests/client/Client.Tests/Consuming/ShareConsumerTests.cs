@@ -15,7 +15,8 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await PrepareAsync("shared", 1);
         await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
         await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
-        var (mine, theirs) = (first.NextAsync(Deadline).AsTask(), second.NextAsync(Deadline).AsTask());
+        var mine = first.NextAsync(Deadline).AsTask();
+        var theirs = second.NextAsync(Deadline).AsTask();
         for (var number = 0; !mine.IsCompleted || !theirs.IsCompleted; number++)
         {
             // A producer's batch goes to one member as a whole, whichever asks first.
@@ -70,7 +71,9 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(name, 1);
         await SendAsync(name, 0, 0, 1);
-        var (inHand, broken, restarted) = (NewEvent(), NewEvent(), NewEvent());
+        var inHand = NewEvent();
+        var broken = NewEvent();
+        var restarted = NewEvent();
         await using var client = MilenaClient.Connect(new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
         await using var consumer = client.CreateShareConsumer<string, int>([name], name, ByHand);
         var record = await consumer.NextAsync(Deadline);

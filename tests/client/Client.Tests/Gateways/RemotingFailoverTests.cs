@@ -13,7 +13,8 @@ public sealed class RemotingFailoverTests
     [Fact]
     public async Task A_request_under_way_to_a_killed_node_fails_at_once_and_clients_go_on_after_the_restart()
     {
-        var (port, endless) = (Support.FreePorts.InARow(2), TimeSpan.FromHours(1));
+        var port = Support.FreePorts.InARow(2);
+        var endless = TimeSpan.FromHours(1);
         string[] listen = ["--cluster-listen", $"127.0.0.1:{port}"];
         using var node = new NodeProcess().Start(listen);
         var options = new ClientOptions { Producer = new ProducerOptions { DeliveryTimeout = endless } };

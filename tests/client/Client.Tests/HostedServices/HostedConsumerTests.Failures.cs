@@ -15,7 +15,8 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("reborn", 1);
         // One record fills the partition, so the consumer does not fetch it while the handler works.
-        var (begun, paused) = (Signal(), Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) });
+        var begun = Signal();
+        var paused = Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "reborn",
             group: "reborn",
@@ -98,7 +99,9 @@ public sealed partial class HostedConsumerTests
         await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Deadline);
-        var (failing, fed, backoff) = (Signal(), Signal(), TimeSpan.FromMilliseconds(1));
+        var failing = Signal();
+        var fed = Signal();
+        var backoff = TimeSpan.FromMilliseconds(1);
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "hungry",
             group: "hungry",
@@ -186,7 +189,8 @@ public sealed partial class HostedConsumerTests
     public async Task Consumers_stop_side_by_side()
     {
         await SendAsync("abreast", 1);
-        var (begun, cancelled) = (new[] { Signal(), Signal() }, new[] { Signal(), Signal() });
+        var begun = new[] { Signal(), Signal() };
+        var cancelled = new[] { Signal(), Signal() };
         void Add(IServiceCollection services, int index) => services.AddMilenaConsumer<string, int>(
             "abreast",
             $"abreast-{index}",
@@ -213,7 +217,9 @@ public sealed partial class HostedConsumerTests
     public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_responds()
     {
         await using var mortal = await MilenaTestBroker.StartAsync(cancellation: Deadline);
-        var (sent, killed, endless) = (Signal(), Signal(), TimeSpan.FromHours(1));
+        var sent = Signal();
+        var killed = Signal();
+        var endless = TimeSpan.FromHours(1);
         var logs = new CapturedLogs { Heard = message => _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult() };
         using var host = await StartAsync(services => services
             .Configure<HostOptions>(options => options.ShutdownTimeout = endless)

@@ -19,7 +19,12 @@ public sealed partial class HostedConsumerTests
             (record, _, _) =>
             {
                 attempts.Enqueue((record, DateTimeOffset.UtcNow));
-                return record.Value == 1 ? throw new InvalidOperationException("never") : Task.CompletedTask;
+                if (record.Value == 1)
+                {
+                    throw new InvalidOperationException("never");
+                }
+
+                return Task.CompletedTask;
             },
             new() { Consumer = Quick, RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)], DeadLetterTopic = "tiers-dead" }));
         await using var dead = Observer.CreateConsumer<string, byte[]>(["tiers-dead"], group: null);
@@ -97,7 +102,12 @@ public sealed partial class HostedConsumerTests
             (record, _, _) =>
             {
                 _events.Add($"{record.Value}");
-                return record.Value == failing ? throw new InvalidOperationException("not now") : Task.CompletedTask;
+                if (record.Value == failing)
+                {
+                    throw new InvalidOperationException("not now");
+                }
+
+                return Task.CompletedTask;
             },
             options));
         await WhenCommittedAsync(group, committed);

@@ -18,7 +18,8 @@ public sealed partial class HostedConsumerTests
         {
             Consumer = new ConsumerOptions { GroupProtocol = protocol, MaxPollInterval = interval, HeartbeatInterval = interval / 4 },
         };
-        var (begun, done) = (Signal(), Signal());
+        var begun = Signal();
+        var done = Signal();
         async Task HandleAsync(ConsumedRecord<string, int> record, IServiceProvider scope, CancellationToken stopping)
         {
             _events.Add($"{record.Value}");

@@ -71,8 +71,15 @@ public sealed partial class HostedConsumerTests
     {
         private int _fetches;
 
-        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) =>
-            ++_fetches == 1 ? throw new IOException("The registry is away.") : ValueTask.CompletedTask;
+        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
+        {
+            if (++_fetches == 1)
+            {
+                throw new IOException("The registry is away.");
+            }
+
+            return ValueTask.CompletedTask;
+        }
 
         public int Read(ReadOnlySpan<byte> bytes, RecordPart part) => Serdes.For<int>().Read(bytes);
 

@@ -41,7 +41,8 @@ public sealed partial class HostedConsumerTests
     public async Task A_rebalance_waits_for_the_records_before_finished_ones_and_so_repeats_none()
     {
         await SendKeysAsync("gaps", "slow", "slow", "fast");
-        var (passed, release) = (Signal(), Signal());
+        var passed = Signal();
+        var release = Signal();
         var requests = new Recorded<ApiKey>();
         await using var watched = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => requests.Add(key) }, Address);
         void AddMember(IServiceCollection services) => services.AddMilenaConsumer<string, int>(
@@ -82,8 +83,12 @@ public sealed partial class HostedConsumerTests
         await Observer.Admin.CreateTopicAsync(name, partitions: 3, cancellation: Deadline);
         for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Deadline);
         await Observer.Producer.FlushAsync(Deadline);
-        var (handled, failed, busy) = (new ConcurrentQueue<(string, long)>(), new ConcurrentDictionary<int, bool>(), new HashSet<string>());
-        var (values, allowed, progress) = (new ConcurrentDictionary<int, bool>(), count / 4, new TestSignal());
+        var handled = new ConcurrentQueue<(string, long)>();
+        var failed = new ConcurrentDictionary<int, bool>();
+        var busy = new HashSet<string>();
+        var values = new ConcurrentDictionary<int, bool>();
+        var allowed = count / 4;
+        var progress = new TestSignal();
         string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
         async Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
         {
@@ -143,7 +148,12 @@ public sealed partial class HostedConsumerTests
             (records, _, _) =>
             {
                 _events.Add(string.Join('+', records.Select(record => record.Value).Order()));
-                return records.Any(record => record.Value == 2) ? throw new InvalidOperationException("never") : Task.CompletedTask;
+                if (records.Any(record => record.Value == 2))
+                {
+                    throw new InvalidOperationException("never");
+                }
+
+                return Task.CompletedTask;
             },
             options with { Consumer = Quick }));
         await SendAsync("batch-b", 3, 4);
@@ -177,7 +187,8 @@ public sealed partial class HostedConsumerTests
         await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Deadline);
         for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Deadline);
         await Observer.Producer.FlushAsync(Deadline);
-        var (failing, other) = (Signal(), Signal());
+        var failing = Signal();
+        var other = Signal();
         using var meters = new Meters("bounded");
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "bounded",
@@ -185,7 +196,12 @@ public sealed partial class HostedConsumerTests
             (record, _, _) =>
             {
                 (record.TopicPartition == new TopicPartition("bounded", 0) ? failing : other).TrySetResult();
-                return record.Partition == 0 ? throw new InvalidOperationException("never") : Task.CompletedTask;
+                if (record.Partition == 0)
+                {
+                    throw new InvalidOperationException("never");
+                }
+
+                return Task.CompletedTask;
             }));
         await failing.Task.WaitAsync(Deadline);
         await Observer.SendAsync("bounded", "key", 1, partition: 1, cancellation: Deadline);

@@ -77,7 +77,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         await host.StopAsync(Deadline);
         Assert.Equal(["1", "2", "2", "2", "4"], _events);
         await using var dead = Observer.CreateConsumer<string, byte[]>(["dead-letters"], group: null);
-        var (failed, unreadable) = (await dead.NextAsync(Deadline), await dead.NextAsync(Deadline));
+        var failed = await dead.NextAsync(Deadline);
+        var unreadable = await dead.NextAsync(Deadline);
         Assert.Equal(("key", 2), (failed.Key, Serdes.For<int>().Read(failed.Value)));
         Assert.Equal(
             ("letters", "1", "System.InvalidOperationException: never"),
@@ -131,7 +132,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     {
         await SendAsync("left", 1);
         await SendAsync("right", 2);
-        var (left, right) = (new TaskCompletionSource<int>(), new TaskCompletionSource<int>());
+        var left = new TaskCompletionSource<int>();
+        var right = new TaskCompletionSource<int>();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddKeyedSingleton("left", left).AddKeyedSingleton("right", right)
             .AddMilenaConsumer<string, int, Handler>("left", group: "left")
             .AddMilenaConsumer<string, int>("right", group: "right", (record, _, _) =>

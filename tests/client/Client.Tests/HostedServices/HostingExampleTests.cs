@@ -36,7 +36,8 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     public async Task A_record_that_fails_is_set_aside()
     {
         var builder = new HostApplicationBuilder();
-        var (services, address) = (builder.Services, Address);
+        var services = builder.Services;
+        var address = Address;
         services.AddScoped<Shop>();
 
         services.AddMilenaClient(address, options => options with { ClientId = "shop" });
@@ -56,8 +57,15 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
 
     private sealed class Shop
     {
-        public Task TakeBackAsync(string? what, CancellationToken stopping) =>
-            stopping.IsCancellationRequested ? Task.FromCanceled(stopping) : throw new InvalidOperationException($"Nobody takes {what} back.");
+        public Task TakeBackAsync(string? what, CancellationToken stopping)
+        {
+            if (!stopping.IsCancellationRequested)
+            {
+                throw new InvalidOperationException($"Nobody takes {what} back.");
+            }
+
+            return Task.FromCanceled(stopping);
+        }
     }
 
     private sealed class BillingHandler : IRecordHandler<string, string>

@@ -25,7 +25,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         await using var sharer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
         Assert.Equal(expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
 
-        var (handled, middleware) = (Channel.CreateUnbounded<(bool, bool)>(), new PresenceMiddleware());
+        var handled = Channel.CreateUnbounded<(bool, bool)>();
+        var middleware = new PresenceMiddleware();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<IConsumerMiddleware>(middleware)
             .AddMilenaConsumer<int, int>(
                 "zeros", "handlers", (record, _, stopping) => handled.Writer.WriteAsync((record.HasKey, record.HasValue), stopping).AsTask()));
@@ -52,8 +53,10 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     {
         await Observer.Admin.CreateTopicAsync("chosen", partitions: 5, cancellation: Deadline);
         await using var services = new ServiceCollection().AddMilenaClient(Address).BuildServiceProvider();
-        var (producer, consumer) = (services.GetRequiredService<IMilenaProducer>(), services.GetRequiredService<IMilenaConsumer>());
-        var (time, json) = (DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 3600), Serdes.Json<int>());
+        var producer = services.GetRequiredService<IMilenaProducer>();
+        var consumer = services.GetRequiredService<IMilenaConsumer>();
+        var time = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 3600);
+        var json = Serdes.Json<int>();
         for (var partition = 0; partition < 5; partition++)
         {
             await producer.ProduceAsync(
@@ -75,7 +78,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
     public async Task An_implementation_without_the_overloads_for_options_keeps_its_calls_and_ignores_no_option()
     {
         var fake = new MinimalFake();
-        var (producer, consumer) = ((IMilenaProducer)fake, (IMilenaConsumer)fake);
+        var producer = (IMilenaProducer)fake;
+        var consumer = (IMilenaConsumer)fake;
         await producer.SendAsync("t", 1, 2, null, Deadline);
         await producer.SendAsync("t", 1, 2, default);
         await producer.ProduceAsync("t", 1, 2, new SendOptions<int, int> { Headers = Headers });

@@ -143,7 +143,8 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         var handled = new TaskCompletionSource<Basket?>();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton(Serdes.Json())
             .AddMilenaConsumer<int, Basket>("baskets", "till", (record, _, _) => Task.FromResult(handled.TrySetResult(record.Value))));
-        var (producer, basket) = (host.Services.GetRequiredService<IMilenaProducer>(), new Basket("apples", 2));
+        var producer = host.Services.GetRequiredService<IMilenaProducer>();
+        var basket = new Basket("apples", 2);
         await producer.SendAsync("baskets", 7, basket, cancellation: Deadline);
         Assert.Equal(basket, await handled.Task.WaitAsync(Deadline));
         var read = await host.Services.GetRequiredService<IMilenaConsumer>().ConsumeAsync<int, string>("baskets", "plain").FirstAsync(Deadline);

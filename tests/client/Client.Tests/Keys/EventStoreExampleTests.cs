@@ -12,7 +12,8 @@ public sealed class EventStoreExampleTests(NodeFixture node)
     [Fact]
     public async Task Events_are_appended_and_read()
     {
-        var (client, events) = (node.Broker.Client, new List<string?>());
+        var client = node.Broker.Client;
+        var events = new List<string?>();
 
         await client.Admin.CreateTopicAsync("accounts", partitions: 8, configs: new Dictionary<string, string>
         {

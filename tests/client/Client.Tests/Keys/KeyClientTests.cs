@@ -58,7 +58,8 @@ public sealed class KeyClientTests(NodeFixture node)
                         appended.Add((writer < 2 ? version - 1 : expected, version));
                     }
 
-                    (done, expected) = (done + 1, version);
+                    done = done + 1;
+                    expected = version;
                 }
                 catch (VersionConflictException conflict)
                 {
@@ -76,7 +77,8 @@ public sealed class KeyClientTests(NodeFixture node)
     [InlineData(KeyVersion.Any)]
     public async Task A_retry_after_a_lost_response_is_no_second_append_and_no_conflict(long expected)
     {
-        var (topic, responses) = (await TopicAsync(), 0);
+        var topic = await TopicAsync();
+        var responses = 0;
         var transport = new WatchedTransport
         {
             Responded = async (key, _) =>
@@ -176,7 +178,8 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task Nothing_can_put_a_key_where_a_read_would_miss_it()
     {
-        var (indexed, plain) = (await TopicAsync(partitions: 2), await TopicAsync(partitions: 2, (KeyIndexes.Setting, "false")));
+        var indexed = await TopicAsync(partitions: 2);
+        var plain = await TopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));
         var elsewhere = 1 - Murmur2Hash.PartitionOf("alice"u8, 2);
 
         await AssertFailsAsync("murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: elsewhere).AsTask());

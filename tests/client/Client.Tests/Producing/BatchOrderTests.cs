@@ -38,7 +38,8 @@ public sealed class BatchOrderTests
     {
         Begin(batches: 3);
         _queue.Returned(Take()!, isWritten: true);
-        var (last, first) = (Take()!, Take()!);
+        var last = Take()!;
+        var first = Take()!;
         (last.BaseSequence, first.BaseSequence) = (int.MaxValue, 0);
         _queue.SendAgain(first, TimeSpan.Zero);
         _queue.SendAgain(last, TimeSpan.Zero);

@@ -20,7 +20,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         const int count = 600;
         const int partitions = 3;
         // One for the sender and one for the brokers, which are called one at a time: both at once would break a Random.
-        var (random, failure) = (new Random(seed), new Random(-seed - 1));
+        var random = new Random(seed);
+        var failure = new Random(-seed - 1);
         output.WriteLine($"seed {seed}");
         var brokers = new ModelBrokers(partitions);
         brokers.Network = _ => failure.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostResponse, _ => Fate.Responded };
@@ -152,7 +153,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
     public async Task A_batch_that_may_be_written_is_recognised_after_another_partition_has_lost_one()
     {
         var brokers = new ModelBrokers(partitions: 2);
-        var (isLost, isRejected) = (new TaskCompletionSource(), false);
+        var isLost = new TaskCompletionSource();
+        var isRejected = false;
         brokers.Error = (numbers, _) => numbers.Contains(2) ? ErrorCode.InvalidRecord : ErrorCode.None;
         brokers.Network = numbers =>
         {
@@ -178,7 +180,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
     {
         var time = new TestClock();
         var brokers = new ModelBrokers(partitions: 1);
-        var (isCut, written, lost) = (false, new TaskCompletionSource(), new TaskCompletionSource());
+        var isCut = false;
+        var written = new TaskCompletionSource();
+        var lost = new TaskCompletionSource();
         brokers.Network = numbers =>
         {
             if (!Volatile.Read(ref isCut))

@@ -146,7 +146,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             var next = RecordBatchHeader.AddSequence(header.BaseSequence, numbers.Count);
             if (partition.Producers.TryGetValue(header.ProducerId, out var known))
             {
-                if (known.FindIndex(entry => (entry.First, entry.Next) == (header.BaseSequence, next)) is var at and >= 0)
+                var at = known.FindIndex(entry => (entry.First, entry.Next) == (header.BaseSequence, next));
+                if (at >= 0)
                 {
                     response.BaseOffset = known[at].Offset;
                     return response;
@@ -200,7 +201,12 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             var response = Do(request);
             await (request is ProduceRequest ? Task.CompletedTask : brokers.Pause(request)).WaitAsync(cancellation).ConfigureAwait(false);
             await Task.WhenAny(request is ProduceRequest ? brokers.Latency() : Task.CompletedTask, _broken.Task).ConfigureAwait(false);
-            return IsClosed ? throw new IOException("The connection is lost.") : new Answer<T>((T)response);
+            if (IsClosed)
+            {
+                throw new IOException("The connection is lost.");
+            }
+
+            return new Answer<T>((T)response);
         }
 
         public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation)

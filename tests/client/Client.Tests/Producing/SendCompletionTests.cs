@@ -63,7 +63,9 @@ public sealed class SendCompletionTests
     [Fact]
     public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
     {
-        var (time, asked, called) = (new SteppedClock(), 0, new TaskCompletionSource());
+        var time = new SteppedClock();
+        var asked = 0;
+        var called = new TaskCompletionSource();
         _brokers.Other = request =>
         {
             if (request is not MetadataRequest)

@@ -93,7 +93,8 @@ public sealed class SenderLoopTests
     [Fact]
     public async Task The_log_tells_once_for_each_outage_that_records_wait()
     {
-        var (logs, failures) = (new CapturedLogs(), 0);
+        var logs = new CapturedLogs();
+        var failures = 0;
         _brokers.Error = (_, _) => Volatile.Read(ref failures) > 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None;
         _brokers.Other = request =>
             request is MetadataRequest && Interlocked.Decrement(ref failures) >= 0 ? throw new IOException("The cable is out.") : null;

@@ -14,7 +14,8 @@ public sealed class MilenaTestBrokerTests
     public async Task The_next_change_comes_with_metadata_a_rebalance_a_commit_and_the_end_and_start_of_a_node()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        var (admin, deadline) = (broker.Client.Admin, Wait.Token());
+        var admin = broker.Client.Admin;
+        var deadline = Wait.Token();
         await ChangesAsync(() => admin.CreateTopicAsync("orders", partitions: 1, cancellation: deadline));
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
         // It creates the offsets topic, so that the next changes are the coordinator's alone.

@@ -11,7 +11,8 @@ public sealed class TestBrokerHttpTests
     public async Task A_broker_serves_a_registry_and_a_proxy_at_addresses_that_outlive_a_restart()
     {
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true, Rest = true });
-        var (registry, rest) = (broker.SchemaRegistryUrl, broker.RestUrl);
+        var registry = broker.SchemaRegistryUrl;
+        var rest = broker.RestUrl;
         using var http = new HttpClient();
         using var schema = new StringContent("""{"schema":"\"int\""}""", mediaType: new("application/json"));
         using var registered = await http.PostAsync(new Uri($"{registry}/subjects/numbers/versions"), schema);

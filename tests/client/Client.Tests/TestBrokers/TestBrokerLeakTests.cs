@@ -23,7 +23,9 @@ public sealed class TestBrokerLeakTests
         // Event loops belong to the process, and start at their first use.
         for (var i = 0; EventLoop.IsSupported && i < Environment.ProcessorCount; i++) EventLoop.Next();
         await RunAsync(3);
-        var (threads, files, ports) = (Threads(), Files(), Ports());
+        var threads = Threads();
+        var files = Files();
+        var ports = Ports();
         var systems = await RunAsync(Brokers);
         // Threads for the disk end when they had nothing to do for ten seconds.
         await Wait.UntilAsync(() => Problem() is null, () => Problem() ?? "");

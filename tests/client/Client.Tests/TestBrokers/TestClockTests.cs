@@ -77,7 +77,8 @@ public sealed class TestClockTests
     {
         var clock = new TestClock();
         var began = clock.GetTimestamp();
-        var (hour, day) = (Task.Delay(TimeSpan.FromHours(1), clock), Task.Delay(TimeSpan.FromDays(1), clock));
+        var hour = Task.Delay(TimeSpan.FromHours(1), clock);
+        var day = Task.Delay(TimeSpan.FromDays(1), clock);
         await Task.Delay(TimeSpan.FromMilliseconds(20), clock).InTime();
         Assert.InRange(clock.GetElapsedTime(began), TimeSpan.FromMilliseconds(20), Wait.Timeout);
         Assert.False(hour.IsCompleted);

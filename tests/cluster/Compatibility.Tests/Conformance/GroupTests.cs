@@ -19,7 +19,9 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     [MemberData(nameof(Clients))]
     public async Task Three_members_share_a_topic_and_resume_from_what_they_committed_after_a_kill(string client)
     {
-        var (node, topic, group) = (started.Node, $"of-{client}", $"{client}-shared");
+        var node = started.Node;
+        var topic = $"of-{client}";
+        var group = $"{client}-shared";
         CreateTopic(node, topic);
         var seen = new Flow(node, topic);
         using (var first = await seen.JoinAsync(client, group))

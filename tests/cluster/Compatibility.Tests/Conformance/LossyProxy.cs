@@ -79,7 +79,8 @@ internal sealed class LossyProxy : IAsyncDisposable
         await UntilClosedAsync(async () =>
         {
             await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
-            var (near, far) = (client.GetStream(), broker.GetStream());
+            var near = client.GetStream();
+            var far = broker.GetStream();
             await Task.WhenAll(UntilClosedAsync(() => ForwardRequestsAsync(near, far)), UntilClosedAsync(() => ForwardResponsesAsync(far, near)));
         });
 

@@ -11,7 +11,8 @@ public sealed class SecureNode : IDisposable
     public SecureNode()
     {
         var first = FreePorts.InARow(2);
-        (Tls, Sasl) = ($"localhost:{first}", $"localhost:{first + 1}");
+        Tls = $"localhost:{first}";
+        Sasl = $"localhost:{first + 1}";
         _node.Start(
             "--set", $"listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://127.0.0.1:{first},SASL_SSL://127.0.0.1:{first + 1}",
             "--set", $"advertised.listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://{Tls},SASL_SSL://{Sasl}",

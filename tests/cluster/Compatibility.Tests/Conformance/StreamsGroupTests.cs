@@ -168,7 +168,8 @@ public sealed class StreamsGroupTests : IDisposable
             wire.CreateTopic("counts");
         }
 
-        var (first, second) = (StartInstance(1), StartInstance(2));
+        var first = StartInstance(1);
+        var second = StartInstance(2);
         AwaitStable(members: 2);
         Assert.All(Describe().Members, member => Assert.Equal(2, member.Assignment.StandbyTasks.Sum(tasks => tasks.Partitions.Count)));
         Produce();

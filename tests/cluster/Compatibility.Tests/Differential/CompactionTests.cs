@@ -43,7 +43,8 @@ public sealed class CompactionTests : IDiskErrorSink
         kafka.Stop();
         Assert.Equal(0, milena.Stop());
 
-        var (theirs, ours) = (Path.Combine(kafka.Data, $"{Topic}-0"), Path.Combine(milena.Data, $"{Topic}-0"));
+        var theirs = Path.Combine(kafka.Data, $"{Topic}-0");
+        var ours = Path.Combine(milena.Data, $"{Topic}-0");
         var dump = KafkaProcess.RunTool(
             "org.apache.kafka.tools.DumpLogSegments",
             "--deep-iteration",

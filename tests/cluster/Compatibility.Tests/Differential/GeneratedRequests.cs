@@ -68,7 +68,10 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> Produce(short version)
     {
-        var (topic, partition, acks, records) = (Topic(), Partition(), One<short>(-1, -1, 1), Records());
+        var topic = Topic();
+        var partition = Partition();
+        var acks = One<short>(-1, -1, 1);
+        var records = Records();
         return session => new ProduceRequest
         {
             Acks = acks,
@@ -115,8 +118,13 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> Fetch(short version)
     {
-        var (topic, partition, offset, epoch) = (Topic(), Partition(), Offset(), Epoch());
-        var (bytes, partitionBytes, isolation) = (One(1 << 20, 1 << 20, 100, 0), One(1 << 20, 1 << 20, 100, 0), One<sbyte>(0, 1));
+        var topic = Topic();
+        var partition = Partition();
+        var offset = Offset();
+        var epoch = Epoch();
+        var bytes = One(1 << 20, 1 << 20, 100, 0);
+        var partitionBytes = One(1 << 20, 1 << 20, 100, 0);
+        var isolation = One<sbyte>(0, 1);
         return session => new FetchRequest
         {
             MaxWaitMs = 5,
@@ -198,8 +206,13 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> OffsetCommit(short version)
     {
-        var (group, topic, partition, offset) = (Group(), Topic(), Partition(), One(0L, 3, 17, -1));
-        var (generation, member, metadata) = (One(-1, -1, -1, 5), One("", "", "", "stranger"), One("", "note", null, new string('m', 5000)));
+        var group = Group();
+        var topic = Topic();
+        var partition = Partition();
+        var offset = One(0L, 3, 17, -1);
+        var generation = One(-1, -1, -1, 5);
+        var member = One("", "", "", "stranger");
+        var metadata = One("", "note", null, new string('m', 5000));
         return session => new OffsetCommitRequest
         {
             GroupId = group,
@@ -219,7 +232,10 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> OffsetFetch(short version)
     {
-        var (group, topic, partition, all) = (Group(), Topic(), Partition(), version >= 2 && _random.Next(3) == 0);
+        var group = Group();
+        var topic = Topic();
+        var partition = Partition();
+        var all = version >= 2 && _random.Next(3) == 0;
         return session => version >= 8
             ? new OffsetFetchRequest
             {

@@ -84,7 +84,12 @@ public sealed class KafkaProcess : IDisposable
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            return _process.HasExited ? throw new InvalidOperationException($"Kafka has ended: {_process.Text}", e) : false;
+            if (_process.HasExited)
+            {
+                throw new InvalidOperationException($"Kafka has ended: {_process.Text}", e);
+            }
+
+            return false;
         }
     }
 }

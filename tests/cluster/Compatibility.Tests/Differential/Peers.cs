@@ -64,8 +64,10 @@ public class Peers : IDisposable
         var differences = new List<string>();
         foreach (var (key, version, request) in steps)
         {
-            var (toKafka, toMilena) = (request(kafka), request(milena));
-            var (expected, actual) = (Rendering.Of(kafka.Ask(key, version, toKafka)), Rendering.Of(milena.Ask(key, version, toMilena)));
+            var toKafka = request(kafka);
+            var toMilena = request(milena);
+            var expected = Rendering.Of(kafka.Ask(key, version, toKafka));
+            var actual = Rendering.Of(milena.Ask(key, version, toMilena));
             Wait.Until(
                 AreBothReady,
                 () => $"{name}, {key} version {version}\nKafka: {string.Join("; ", expected)}\nMilena: {string.Join("; ", actual)}");

@@ -8,7 +8,8 @@ public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> ConsumerGroupHeartbeat(short version)
     {
-        var (group, topic) = ($"assigned-{version}", $"assigned-{version}");
+        var group = $"assigned-{version}";
+        var topic = $"assigned-{version}";
         yield return session =>
         {
             Coordinated(session);
@@ -61,7 +62,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> ConsumerGroupDescribe(short version)
     {
-        var (group, topic) = ($"told-{version}", $"told-{version}");
+        var group = $"told-{version}";
+        var topic = $"told-{version}";
         ConsumerGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {

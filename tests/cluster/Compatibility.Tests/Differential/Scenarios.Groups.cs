@@ -131,7 +131,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetFetch(short version)
     {
-        var (group, topic) = ($"offsets-{version}", $"offsets-{version}");
+        var group = $"offsets-{version}";
+        var topic = $"offsets-{version}";
         OffsetFetchRequest Of(Session session, string of, bool all, string? name = null)
         {
             if (version >= 8)
@@ -181,7 +182,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetDelete(short version)
     {
-        var (group, topic) = ($"forget-{version}", $"forget-{version}");
+        var group = $"forget-{version}";
+        var topic = $"forget-{version}";
         OffsetDeleteRequest Of(string of, string name, int partition) => new()
         {
             GroupId = of,

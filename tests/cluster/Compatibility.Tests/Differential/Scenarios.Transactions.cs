@@ -28,7 +28,8 @@ public static partial class Scenarios
                 {
                     var producer = Initiated(session, $"init-again-{version}");
                     var request = Of($"init-again-{version}");
-                    (request.ProducerId, request.ProducerEpoch) = (producer.ProducerId + idStep, (short)(producer.ProducerEpoch + epochStep));
+                    request.ProducerId = producer.ProducerId + idStep;
+                    request.ProducerEpoch = (short)(producer.ProducerEpoch + epochStep);
                     return request;
                 };
             }

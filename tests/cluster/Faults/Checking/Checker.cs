@@ -19,7 +19,9 @@ public sealed class Checker
 
     private Checker(PartitionHistory history, IReadOnlyList<ReplicaLog> replicas, bool ordered)
     {
-        (_history, _replicas, _ordered) = (history, replicas, ordered);
+        _history = history;
+        _replicas = replicas;
+        _ordered = ordered;
         _logs = [.. replicas.Select(replica => replica.Records).Distinct<IReadOnlyList<Placed>>(ReferenceEqualityComparer.Instance)];
         foreach (var placed in history.Acknowledged.Concat(history.Reads.Values.SelectMany(reads => reads)))
         {
@@ -94,7 +96,8 @@ public sealed class Checker
         foreach (var (reader, reads) in _history.Reads)
         {
             var seen = reads.Select(read => read.Offset).ToHashSet();
-            var (first, last) = (seen.Min(), seen.Max());
+            var first = seen.Min();
+            var last = seen.Max();
             foreach (var record in _logs.SelectMany(log => log).DistinctBy(record => record.Offset))
             {
                 if (record.Offset > first && record.Offset < last && !seen.Contains(record.Offset))

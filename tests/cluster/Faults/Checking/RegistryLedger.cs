@@ -67,7 +67,8 @@ public sealed class RegistryLedger
         var found = listed.ToLookup(schema => (schema.Subject, schema.Schema));
         foreach (var (subject, schema) in registered)
         {
-            if (found[(subject, schema)].Count() is var count and not 1)
+            var count = found[(subject, schema)].Count();
+            if (count is not 1)
             {
                 yield return (ViolationKind.SchemaLost, $"{subject} has {count} versions of {schema}, which was registered");
             }

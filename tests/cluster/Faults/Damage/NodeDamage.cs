@@ -14,7 +14,11 @@ internal sealed class NodeDamage
     private readonly int _id;
     private readonly List<DamageTarget> _targets = [];
 
-    private NodeDamage(Scene scene, int id) => (_scene, _id) = (scene, id);
+    private NodeDamage(Scene scene, int id)
+    {
+        _scene = scene;
+        _id = id;
+    }
 
     public bool HasDeletedFolder => _targets.Exists(target => target.Kind == "folder");
 

@@ -22,8 +22,9 @@ internal static class CopyFaults
     {
         scene.Copying.Begin();
         WaitForMore(scene, 1 + scene.Random.Next(MaxBefore));
-        var (instance, time, node) = (
-            scene.Random.Next(CopyLoad.Instances), scene.DownTime(), scene.Random.Next(2) == 0 ? default : scene.SomeLeader());
+        var instance = scene.Random.Next(CopyLoad.Instances);
+        var time = scene.DownTime();
+        var node = scene.Random.Next(2) == 0 ? default : scene.SomeLeader();
         scene.Print($"process {instance + 1} {(node.Role is null ? "" : $"and node {node.Id}, {node.Role}, ")}for {time.TotalSeconds} s, after {scene.Copying.Count} copied records");
         scene.Copying.Kill(instance);
         if (node.Role is not null)

@@ -35,7 +35,8 @@ internal static class DiskFaults
     {
         // Elsewhere nobody would notice.
         var id = scene.AnyOf([.. scene.Cluster.Ids.Where(item => HasReplicaOnSmallDisk(scene, item))]);
-        var (disk, node) = (scene.Cluster.Disks![id - 1], scene.Cluster.Node(id));
+        var disk = scene.Cluster.Disks![id - 1];
+        var node = scene.Cluster.Node(id);
         scene.Print($"node {id}");
         var earlierOutput = node.Output.Length;
         disk.Fill(LeftKilobytes);

@@ -113,7 +113,8 @@ internal static class ProcessFaults
 
     public static void Stop(Scene scene, int id)
     {
-        if (scene.Cluster.Node(id).Stop() is var code and not 0)
+        var code = scene.Cluster.Node(id).Stop();
+        if (code is not 0)
         {
             throw new InvalidOperationException($"Node {id} ended with exit code {code} on SIGTERM.");
         }

@@ -48,7 +48,8 @@ internal static class Reassignments
     {
         var targets = Targets(scene);
         var (id, role) = scene.Random.Next(2) == 0 ? scene.SomeLeader() : (scene.AnyOf(targets[scene.AnyPartition()]), "to which a partition moves");
-        var (isBefore, time) = (scene.Random.Next(2) == 0, scene.DownTime());
+        var isBefore = scene.Random.Next(2) == 0;
+        var time = scene.DownTime();
         scene.Print($"to {Text(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
         Action[] steps = [() => scene.Cluster.Node(id).Kill(), () => Reassign(scene, targets)];
         foreach (var step in isBefore ? steps : [.. steps.Reverse()])

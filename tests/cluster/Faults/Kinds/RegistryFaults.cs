@@ -34,7 +34,8 @@ internal static class RegistryFaults
         var registries = scene.Registries;
         registries.Begin();
         WaitForMore(scene, 1 + scene.Random.Next(MaxBefore));
-        var (id, time) = (choose(), scene.DownTime());
+        var id = choose();
+        var time = scene.DownTime();
         scene.Print($"node {id} for {time.TotalSeconds} s, after {registries.Registered} schemas");
         Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxStepMs)));
         scene.Cluster.Node(id).Kill();

@@ -42,7 +42,9 @@ internal static class RemadeFaults
     private static void RemakeTopics(Scene scene)
     {
         var topics = scene.Remade.Topics;
-        var (areAll, isKilled, time) = (scene.Random.Next(3) == 0, scene.Random.Next(3) > 0, scene.DownTime());
+        var areAll = scene.Random.Next(3) == 0;
+        var isKilled = scene.Random.Next(3) > 0;
+        var time = scene.DownTime();
         IReadOnlyList<int> ids = areAll ? scene.Cluster.Ids : [scene.AnyNode()];
         scene.Print($"node {string.Join(", ", ids)} {(isKilled ? "killed" : "stopped")} for {time.TotalSeconds} s");
         var before = scene.Random.Next(1, 8);
@@ -106,7 +108,8 @@ internal static class RemadeFaults
         var topics = scene.Remade.Topics;
         var early = scene.AnyNode();
         var late = scene.AnyOf([.. scene.Others(early)]);
-        var (waits, time) = (scene.Random.Next(2) == 0 ? SomeStep(scene) : TimeSpan.Zero, scene.Duration(MinLateSeconds, MaxLateSeconds));
+        var waits = scene.Random.Next(2) == 0 ? SomeStep(scene) : TimeSpan.Zero;
+        var time = scene.Duration(MinLateSeconds, MaxLateSeconds);
         scene.Print($"{scene.Everybody}; node {early} waits alone for {waits.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
         Parallel.ForEach(scene.Cluster.Ids, id => End(scene, id, isKilled: false));
         if (waits > TimeSpan.Zero)

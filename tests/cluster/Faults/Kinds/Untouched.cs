@@ -49,7 +49,8 @@ internal static class Untouched
 
     private static void AccuseOfChanges(Scene scene, Action meanwhile)
     {
-        var (controller, before) = (scene.Cluster.Controller(), scene.Leaders());
+        var controller = scene.Cluster.Controller();
+        var before = scene.Leaders();
         meanwhile();
         foreach (var (partition, (was, now)) in before.Zip(scene.Leaders()).Index().Where(entry => entry.Item.First != entry.Item.Second))
         {
@@ -57,7 +58,8 @@ internal static class Untouched
                 ViolationKind.FalseAlarm, partition, $"node {was.Id} led it in epoch {was.Epoch}, and node {now.Id} does in epoch {now.Epoch}");
         }
 
-        if (scene.Cluster.Controller() is var other && other != controller)
+        var other = scene.Cluster.Controller();
+        if (other != controller)
         {
             scene.ReportViolation(ViolationKind.FalseAlarm, -1, $"node {controller} was the controller, and node {other} is");
         }

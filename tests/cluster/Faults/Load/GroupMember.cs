@@ -23,7 +23,12 @@ internal sealed class GroupMember : LoadConsumer
     }
 
     private GroupMember(LoadSettings settings, CommitLedger ledger)
-        : base(MemberName) => (_settings, Ledger, _committed) = (settings, ledger, new long[settings.Histories.Count]);
+        : base(MemberName)
+    {
+        _settings = settings;
+        Ledger = ledger;
+        _committed = new long[settings.Histories.Count];
+    }
 
     /// <summary>To be read when it has stopped.</summary>
     public CommitLedger Ledger { get; }

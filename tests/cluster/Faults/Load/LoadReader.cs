@@ -16,7 +16,11 @@ internal sealed class LoadReader : LoadConsumer
     }
 
     private LoadReader(LoadSettings settings, string name, long[] from)
-        : base(name) => (_settings, _next) = (settings, from);
+        : base(name)
+    {
+        _settings = settings;
+        _next = from;
+    }
 
     /// <summary>Goes back by so many records in each partition, to see whether they are still the same.</summary>
     public void GoBack(long records) => Volatile.Write(ref _goBack, records);
@@ -35,7 +39,8 @@ internal sealed class LoadReader : LoadConsumer
         Assign(consumer, back: 0);
         while (!IsStopping)
         {
-            if (Interlocked.Exchange(ref _goBack, 0) is var back and > 0)
+            var back = Interlocked.Exchange(ref _goBack, 0);
+            if (back > 0)
             {
                 Assign(consumer, back);
             }

@@ -23,7 +23,12 @@ internal sealed class SharingMember : LoadConsumer
     private readonly Dictionary<int, (string Name, TimeSpan At)> _assignments = [];
 
     public SharingMember(LoadSettings settings, SharingGroup group, int number)
-        : base($"member {number} of the {group.Id} group") => (_settings, _group, _number) = (settings, group, number);
+        : base($"member {number} of the {group.Id} group")
+    {
+        _settings = settings;
+        _group = group;
+        _number = number;
+    }
 
     protected override string Progress => _group.Progress;
 
@@ -44,18 +49,22 @@ internal sealed class SharingMember : LoadConsumer
                 .SetPartitionsRevokedHandler((consumer, partitions) => End(consumer, partitions))
                 .SetPartitionsLostHandler((_, partitions) => Forget(partitions.Select(partition => partition.TopicPartition))),
             _group.Protocol);
-        var (isMember, since, sinceCommit) = (false, Stopwatch.StartNew(), Stopwatch.StartNew());
+        var isMember = false;
+        var since = Stopwatch.StartNew();
+        var sinceCommit = Stopwatch.StartNew();
         while (!IsStopping)
         {
             if (!isMember && since.Elapsed >= (_number == 1 ? TimeSpan.Zero : Away))
             {
                 consumer.Subscribe(_settings.Topic);
-                (isMember, since) = (true, Stopwatch.StartNew());
+                isMember = true;
+                since = Stopwatch.StartNew();
             }
             else if (isMember && _number > 1 && since.Elapsed >= Stay)
             {
                 consumer.Unsubscribe();
-                (isMember, since) = (false, Stopwatch.StartNew());
+                isMember = false;
+                since = Stopwatch.StartNew();
             }
 
             ReadOne(consumer);
@@ -102,7 +111,9 @@ internal sealed class SharingMember : LoadConsumer
             return;
         }
 
-        var (partition, offset, at) = (read.Partition.Value, read.Offset.Value, _settings.Clock.Elapsed);
+        var partition = read.Partition.Value;
+        var offset = read.Offset.Value;
+        var at = _settings.Clock.Elapsed;
         var assignment = _assignments[partition];
         if (!_next.TryGetValue(partition, out var next))
         {

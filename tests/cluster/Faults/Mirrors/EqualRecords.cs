@@ -125,7 +125,8 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         List<RecordBatchHeader> headers = [];
         foreach (var (topic, partition) in Partitions)
         {
-            var (original, start) = (source.FoldersOf(topic, partition)[0], starts[$"{topic}-{partition}"]);
+            var original = source.FoldersOf(topic, partition)[0];
+            var start = starts[$"{topic}-{partition}"];
             headers.AddRange(LogComparison.BatchesOf(original, start).Select(batch => batch.Header));
             differences.AddRange(own.FoldersOf(topic, partition).Select(copy => Named(copy, LogComparison.CompareBatches(original, copy, start))));
         }

@@ -42,12 +42,14 @@ public static partial class LogComparison
     /// <param name="starts">The log start offset for the name of each partition's folder.</param>
     public static IEnumerable<string> Comparable(IEnumerable<string> dump, IReadOnlyDictionary<string, long> starts)
     {
-        var (partition, isWanted) = ("", false);
+        var partition = "";
+        var isWanted = false;
         foreach (var line in dump)
         {
             if (line.StartsWith("Dumping ", StringComparison.Ordinal))
             {
-                (partition, isWanted) = (Path.GetFileName(Path.GetDirectoryName(line))!, false);
+                partition = Path.GetFileName(Path.GetDirectoryName(line))!;
+                isWanted = false;
             }
             else if (line.StartsWith("baseOffset: ", StringComparison.Ordinal))
             {
@@ -71,7 +73,8 @@ public static partial class LogComparison
         using var right = mirror.GetEnumerator();
         while (true)
         {
-            var (hasLeft, hasRight) = (left.MoveNext(), right.MoveNext());
+            var hasLeft = left.MoveNext();
+            var hasRight = right.MoveNext();
             if (!hasLeft && !hasRight)
             {
                 return null;

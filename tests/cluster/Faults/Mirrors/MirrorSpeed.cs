@@ -49,7 +49,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1", ["file.delete.delay.ms"] = "0" },
         };
         await source.Client.Admin.EnsureTopicsAsync([topic]);
-        var (random, value) = (new Random(options.Seed), new byte[options.ValueBytes]);
+        var random = new Random(options.Seed);
+        var value = new byte[options.ValueBytes];
         for (var record = 0; record < options.Records; record++)
         {
             random.NextBytes(value);
@@ -87,7 +88,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     /// <summary>With its defaults and the JVM's options of Kafka's scripts, but without heartbeats and checkpoints.</summary>
     private async Task<Cost> MakeMirrorAsync(int turn)
     {
-        var (alias, file) = ($"turn{turn}", Path.Combine(own.Nodes.Node(1).Data, "mm2.properties"));
+        var alias = $"turn{turn}";
+        var file = Path.Combine(own.Nodes.Node(1).Data, "mm2.properties");
         var copy = $"{alias}.{Data}";
         string[] factors =
             ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."];
@@ -156,7 +158,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         await source.Client.Admin.CreateTopicAsync(Calm, options.Partitions);
         await own.StartMirrorAsync(source, [Calm], print);
         await using var consumer = own.Client.CreateConsumer<byte[], byte[]>([Calm], group: null);
-        var (ticks, each) = ((options.Seconds + warmUpSeconds) * perSecond, Math.Max(1, options.Rate / perSecond));
+        var ticks = (options.Seconds + warmUpSeconds) * perSecond;
+        var each = Math.Max(1, options.Rate / perSecond);
         var writing = Task.Run(async () =>
         {
             using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1.0 / perSecond));
@@ -172,7 +175,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         List<double> delays = [];
         for (var record = 0; record < ticks * each; record++)
         {
-            if (BitConverter.ToInt64((await consumer.NextAsync(timeout.Token)).Key) is var sent and not 0)
+            var sent = BitConverter.ToInt64((await consumer.NextAsync(timeout.Token)).Key);
+            if (sent is not 0)
             {
                 delays.Add(Stopwatch.GetElapsedTime(sent).TotalSeconds);
             }

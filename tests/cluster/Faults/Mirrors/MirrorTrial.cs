@@ -27,7 +27,8 @@ public static class MirrorTrials
         }
 
         NativeClient.Load();
-        var (clock, lines) = (Stopwatch.StartNew(), TextWriter.Synchronized(output));
+        var clock = Stopwatch.StartNew();
+        var lines = TextWriter.Synchronized(output);
         var isSpeed = options.Mirror == MirrorTrial.Speed;
         await using var source = Site.Source(isSpeed ? options with { SourceIsKafka = false } : options);
         await using var own = Site.OfMilena("mirror", isSpeed ? 1 : RealCluster.Replicas, options);

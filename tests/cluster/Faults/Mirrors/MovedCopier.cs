@@ -27,7 +27,8 @@ internal sealed class MovedCopier(
     {
         _stopping.Dispose();
         _stopping = new();
-        var (copier, stopping) = (create(TopicsAt(site), _ledger), _stopping.Token);
+        var copier = create(TopicsAt(site), _ledger);
+        var stopping = _stopping.Token;
         _running = Task.Run(() => copier.RunAsync(stopping), CancellationToken.None);
     }
 

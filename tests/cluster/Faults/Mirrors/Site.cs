@@ -21,7 +21,10 @@ internal sealed class Site : IAsyncDisposable
 
     private Site(string name, RealCluster? nodes, KafkaProcess? kafka, CampaignLogs? logs)
     {
-        (Name, _nodes, _kafka, _logs) = (name, nodes, kafka, logs);
+        Name = name;
+        _nodes = nodes;
+        _kafka = kafka;
+        _logs = logs;
         Bootstrap = nodes?.Bootstrap ?? $"127.0.0.1:{kafka!.Port}";
         Client = MilenaClient.Connect(Bootstrap, new ClientOptions { CallTimeout = Timeout });
     }
@@ -95,7 +98,8 @@ internal sealed class Site : IAsyncDisposable
     /// <summary>Waits until a topic begins and ends here where it does in another cluster.</summary>
     public async Task FollowAsync(Site other, string topic)
     {
-        var (here, there) = ("", "");
+        var here = "";
+        var there = "";
         await Wait.UntilAsync(
             async () => (there = await other.RangesAsync(topic)) == (here = await RangesAsync(topic)),
             () => $"{topic} has the offsets {there} of the {other.Name}; the {Name} has {here}");

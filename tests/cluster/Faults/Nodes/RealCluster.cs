@@ -47,7 +47,11 @@ public sealed class RealCluster : IDisposable
         IReadOnlyList<PowerCutDisk>? powerCutDisks = null)
     {
         PowerCutDisks = powerCutDisks;
-        (Ids, Network, _disks, Clocks, From) = ([.. Enumerable.Range(1, count)], network, disks, clocks, from);
+        Ids = [.. Enumerable.Range(1, count)];
+        Network = network;
+        _disks = disks;
+        Clocks = clocks;
+        From = from;
         _clusterPorts = [.. Ids.Select(_ => FreePorts.InARow(2))];
         _registryPorts = registries ? [.. Ids.Select(_ => FreePorts.One())] : null;
         _healthPorts = health ? [.. Ids.Select(_ => FreePorts.One())] : null;
@@ -153,7 +157,8 @@ public sealed class RealCluster : IDisposable
             Timeout,
             () => $"the topic {name} is created; the last response: {result?.ErrorCode}");
         // It exists where an earlier request was carried out and its response did not come.
-        if (result!.ErrorCode is var error and not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
+        var error = result!.ErrorCode;
+        if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
         {
             throw new InvalidOperationException($"The topic {name} cannot be created: {error} {result.ErrorMessage}");
         }
@@ -271,7 +276,8 @@ public sealed class RealCluster : IDisposable
             Timeout,
             () => $"partitions of {topic} are reassigned; the last response: {string.Join(", ", errors)}");
         // Where one is to be cancelled it may have come to its end meanwhile.
-        if (errors.Find(error => error is not (ErrorCode.None or ErrorCode.NoReassignmentInProgress)) is var wrong and not ErrorCode.None)
+        var wrong = errors.Find(error => error is not (ErrorCode.None or ErrorCode.NoReassignmentInProgress));
+        if (wrong != ErrorCode.None)
         {
             throw new InvalidOperationException($"Partitions of {topic} cannot be reassigned: {wrong}");
         }

@@ -40,7 +40,13 @@ internal sealed class RegistryClient : IDisposable
         RealCluster cluster, HttpClient http, int number, int seed, Func<int> next, Action<string, string, int> acknowledge, Action<string> delete,
         Action<string> rejected)
     {
-        (_cluster, _http, _random, _next, _acknowledge, _delete, _rejected) = (cluster, http, new Random(seed), next, acknowledge, delete, rejected);
+        _cluster = cluster;
+        _http = http;
+        _random = new Random(seed);
+        _next = next;
+        _acknowledge = acknowledge;
+        _delete = delete;
+        _rejected = rejected;
         _ownSubject = string.Create(CultureInfo.InvariantCulture, $"{RegistryLoad.DeletedPrefix}{number}");
         _thread = new LoadThread("registry client", Run);
         _thread.Start();

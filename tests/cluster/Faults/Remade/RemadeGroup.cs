@@ -58,7 +58,8 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
 
     private void Change(long offset, Func<int, bool> ask)
     {
-        var (coordinator, sent) = (Coordinator(), clock.Elapsed);
+        var coordinator = Coordinator();
+        var sent = clock.Elapsed;
         Ledger.Try(Partition, offset);
         if (ask(coordinator))
         {

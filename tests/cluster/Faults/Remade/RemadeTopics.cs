@@ -29,7 +29,8 @@ public sealed class RemadeTopics
     /// <param name="reportViolation">Takes what the cluster did wrong.</param>
     public RemadeTopics(RealCluster cluster, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
     {
-        (_cluster, _accuse) = (cluster, reportViolation);
+        _cluster = cluster;
+        _accuse = reportViolation;
         _topics = [.. Enumerable.Range(0, Count).Select(index => Topic("remade", index, minInSync: 2))];
         _strict = [.. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas))];
         Parallel.ForEach(All, topic => topic.Remake());

@@ -31,7 +31,8 @@ public sealed class ScheduleLoad : IDisposable
     /// <param name="shiftsClocks">Whether a node's clock may be ahead, so that it delivers a record before a timely cancel.</param>
     public ScheduleLoad(RealCluster cluster, int partitions, int writers, int seed, bool shiftsClocks, Action<ViolationKind, string> reportViolation)
     {
-        (_shiftsClocks, _report) = (shiftsClocks, reportViolation);
+        _shiftsClocks = shiftsClocks;
+        _report = reportViolation;
         cluster.CreateTopic(Target, partitions);
         _client = MilenaClient.Connect(cluster.Bootstrap, new ClientOptions { ClientId = "schedules", AllowTopicCreation = false });
         var settings = new Dictionary<string, string>

@@ -23,13 +23,19 @@ public readonly record struct CopiedRecord(long Transaction, int Count, int Part
     }
 
     /// <exception cref="InvalidDataException">The bytes are those of something else.</exception>
-    public static CopiedRecord From(ReadOnlySpan<byte> bytes) => bytes.Length == Size
-        ? new(
+    public static CopiedRecord From(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length != Size)
+        {
+            throw new InvalidDataException($"A copied record has {Size} bytes, not {bytes.Length}.");
+        }
+
+        return new(
             BinaryPrimitives.ReadInt64BigEndian(bytes),
             BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
             BinaryPrimitives.ReadInt32BigEndian(bytes[12..]),
-            BinaryPrimitives.ReadInt64BigEndian(bytes[16..]))
-        : throw new InvalidDataException($"A copied record has {Size} bytes, not {bytes.Length}.");
+            BinaryPrimitives.ReadInt64BigEndian(bytes[16..]));
+    }
 }
 
 /// <summary>A copied record where a reader of committed records found it.</summary>

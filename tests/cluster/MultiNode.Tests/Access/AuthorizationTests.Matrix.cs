@@ -140,9 +140,15 @@ public sealed partial class AuthorizationTests
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
-    private static AccessRule Rule(string right, string user) => right.Split(' ') is [var operation, var type, var name]
-        ? new(Enum.Parse<ResourceType>(type), name, RulePattern.Literal, $"User:{user}", "*", Enum.Parse<Operation>(operation), RulePermission.Allow)
-        : throw new ArgumentException($"'{right}' is no right.");
+    private static AccessRule Rule(string right, string user)
+    {
+        if (right.Split(' ') is not [var operation, var type, var name])
+        {
+            throw new ArgumentException($"'{right}' is no right.");
+        }
+
+        return new(Enum.Parse<ResourceType>(type), name, RulePattern.Literal, $"User:{user}", "*", Enum.Parse<Operation>(operation), RulePermission.Allow);
+    }
 
     /// <returns>"allowed", "hidden", or the error that is about permissions.</returns>
     private async Task<string> JudgeAsync(ApiKey key, Principal client)

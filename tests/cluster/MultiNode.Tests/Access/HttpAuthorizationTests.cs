@@ -350,10 +350,12 @@ public sealed partial class HttpAuthorizationTests
     /// <summary>One user has these rights alone, and another one all but the last of them.</summary>
     private static IEnumerable<AclRule> RulesOf(string rights)
     {
-        var (operation, type) = (AclOperation.All, AclResourceType.Any);
+        var operation = AclOperation.All;
+        var type = AclResourceType.Any;
         foreach (var right in rights.Split(" + "))
         {
-            (operation, type) = (Enum.Parse<AclOperation>(right.Split(' ')[0]), Enum.Parse<AclResourceType>(right.Split(' ')[1]));
+            operation = Enum.Parse<AclOperation>(right.Split(' ')[0]);
+            type = Enum.Parse<AclResourceType>(right.Split(' ')[1]);
             yield return new AclRule(type, NameOf(type), $"User:{With(rights)}", operation);
         }
 

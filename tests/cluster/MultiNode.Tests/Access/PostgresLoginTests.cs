@@ -93,7 +93,8 @@ public sealed class PostgresLoginTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "it starts one more node");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var point = key.ExportParameters(false).Q;
-        var (x, y) = (Base64Url.EncodeToString(point.X), Base64Url.EncodeToString(point.Y));
+        var x = Base64Url.EncodeToString(point.X);
+        var y = Base64Url.EncodeToString(point.Y);
         var keys = _certificates.Write("keys.json", $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
         var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "carol", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds() });
         var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";

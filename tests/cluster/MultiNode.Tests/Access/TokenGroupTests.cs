@@ -29,7 +29,8 @@ public sealed class TokenGroupTests : IDisposable
     public async Task The_groups_of_a_token_count_at_the_broker_of_another_node_and_for_that_token_only()
     {
         var point = _key.ExportParameters(false).Q;
-        var (x, y) = (Base64Url.EncodeToString(point.X), Base64Url.EncodeToString(point.Y));
+        var x = Base64Url.EncodeToString(point.X);
+        var y = Base64Url.EncodeToString(point.Y);
         await File.WriteAllTextAsync(_keys, $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
         string[] settings =
         [

@@ -110,7 +110,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
     [Fact]
     public async Task Offsets_are_committed_together_with_what_was_made_of_their_records()
     {
-        var (source, target) = (nodes.Topic(), nodes.Topic());
+        var source = nodes.Topic();
+        var target = nodes.Topic();
         using (var writer = nodes.Producer($"writer-{source}"))
         {
             writer.InitTransactions(Wait.Timeout);

@@ -81,7 +81,8 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
         try
         {
             // Each request has a connection of its own, so none waits for the throttle time.
-            var (key, value) = ("key"u8.ToArray(), new byte[1000]);
+            var key = "key"u8.ToArray();
+            var value = new byte[1000];
             using var batch = new RecordBatchBuilder();
             batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, value);
             var append = new AppendToKeysRequest

@@ -86,7 +86,8 @@ public sealed class ClusterFormationTests
     public async Task Nodes_meet_at_IPv6_addresses_however_these_are_written()
     {
         await using var cluster = new InProcessCluster(1, 2);
-        var (first, second) = (cluster.ClusterPortOf(1), cluster.ClusterPortOf(2));
+        var first = cluster.ClusterPortOf(1);
+        var second = cluster.ClusterPortOf(2);
         await Task.WhenAll(
             cluster.StartAsync(1, join: $"[::1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{first}"]),
             cluster.StartAsync(2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
@@ -124,7 +125,8 @@ public sealed class ClusterFormationTests
         var allUp = await Cluster.Get(cluster[1].System).WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
         var oldest = allUp.Members.Order(Member.AgeOrdering).First();
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
-        var (mute, restarted) = (others[0], others[1]);
+        var mute = others[0];
+        var restarted = others[1];
         // It responds nobody whom it does not know.
         var forgets = new ClusterEvent.MemberRemoved(oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
         cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);

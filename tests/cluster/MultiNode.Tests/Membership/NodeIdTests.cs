@@ -75,7 +75,8 @@ public sealed class NodeIdTests
         var dashes = 0;
         for (var i = 0; i < 500; i++)
         {
-            var (first, second) = (InitialVoter(1, "a", random), InitialVoter(2, "b", random));
+            var first = InitialVoter(1, "a", random);
+            var second = InitialVoter(2, "b", random);
             var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
             var earlier = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
             dashes += earlier[0] == '-' ? 1 : 0;

@@ -77,7 +77,8 @@ public sealed class QuorumGrowthTests
     [InlineData(5, 2, false)]
     public void A_voter_with_a_new_directory_is_replaced_while_a_majority_is_there_without_it(int voters, int away, bool expected)
     {
-        var (old, renewed) = (KeyOf(2), new ReplicaKey(2, Guid.NewGuid()));
+        var old = KeyOf(2);
+        var renewed = new ReplicaKey(2, Guid.NewGuid());
         var status = Status(QuorumRole.Leader, voters, observers: 1);
         status = With(status, [
             .. status.Replicas.Select(

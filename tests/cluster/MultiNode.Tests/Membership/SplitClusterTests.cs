@@ -38,7 +38,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_is_in_two_clusters_starts_again()
     {
-        var (leader, follower) = (Cluster.Get(_leader), Cluster.Get(_follower));
+        var leader = Cluster.Get(_leader);
+        var follower = Cluster.Get(_follower);
         leader.Join(leader.SelfAddress);
         await leader.WhenUpAsync(leader);
         follower.Join(leader.SelfAddress);
@@ -99,7 +100,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
     {
-        var (self, heard, away) = (Cluster.Get(_follower), Cluster.Get(_leader), Cluster.Get(_third));
+        var self = Cluster.Get(_follower);
+        var heard = Cluster.Get(_leader);
+        var away = Cluster.Get(_third);
         self.Join(self.SelfAddress);
         heard.Join(self.SelfAddress);
         away.Join(self.SelfAddress);
@@ -116,7 +119,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_follower_downs_a_dead_node_while_the_leader_waits_to_join_and_misses_handshakes()
     {
-        var (self, dead) = (Cluster.Get(_follower), Cluster.Get(_third));
+        var self = Cluster.Get(_follower);
+        var dead = Cluster.Get(_third);
         self.Join(self.SelfAddress);
         dead.Join(self.SelfAddress);
         await self.WhenUpAsync(dead);

@@ -172,7 +172,8 @@ public sealed class HealthEndpointTests
         delta.Replay(new PartitionRecord { TopicId = id, PartitionId = 0, Replicas = [.. replicas], Isr = [.. isr], Leader = isr[0] });
         if (change is not null)
         {
-            (change.TopicId, change.PartitionId) = (id, 0);
+            change.TopicId = id;
+            change.PartitionId = 0;
             delta.Replay(change);
             delta.Replay(
                 new ConfigRecord

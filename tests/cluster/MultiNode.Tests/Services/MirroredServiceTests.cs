@@ -36,8 +36,11 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     [Fact]
     public async Task Connectors_wait_stopped_and_continue_at_their_last_offsets_when_they_are_handed_over()
     {
-        var (from, to, moved) = (Path.Combine(_folder, "from"), Path.Combine(_folder, "to"), Path.Combine(_folder, "moved"));
-        var (old, own) = (_source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
+        var from = Path.Combine(_folder, "from");
+        var to = Path.Combine(_folder, "to");
+        var moved = Path.Combine(_folder, "moved");
+        var old = _source[1].AddressOf(ConnectModule.Port)!;
+        var own = _own[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(from, ["1", "2"]);
         await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
         await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
@@ -92,7 +95,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_source_connector_does_not_get_the_offsets_of_records_that_a_forced_switch_has_left_behind()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
-        var (from, old, own) = (Path.Combine(_folder, "from"), _source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
+        var from = Path.Combine(_folder, "from");
+        var old = _source[1].AddressOf(ConnectModule.Port)!;
+        var own = _own[1].AddressOf(ConnectModule.Port)!;
         await File.WriteAllLinesAsync(from, ["1", "2"]);
         await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
@@ -123,7 +128,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
         const string Pending = "in: It is stopped here. Cut over lines. Its newest offsets are pending until its records have arrived: lines-0";
-        var (from, old, own) = (Path.Combine(_folder, "from"), _source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
+        var from = Path.Combine(_folder, "from");
+        var old = _source[1].AddressOf(ConnectModule.Port)!;
+        var own = _own[1].AddressOf(ConnectModule.Port)!;
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         var compacted = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "1", ["min.cleanable.dirty.ratio"] = "0" };
         await source.Admin.CreateTopicAsync("lines", 1, configs: compacted);
@@ -177,7 +184,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_forced_switch_moves_a_sink_past_the_records_that_arrived_after_the_last_round()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
-        var (to, old, own) = (Path.Combine(_folder, "to"), _source[1].AddressOf(ConnectModule.Port)!, _own[1].AddressOf(ConnectModule.Port)!);
+        var to = Path.Combine(_folder, "to");
+        var old = _source[1].AddressOf(ConnectModule.Port)!;
+        var own = _own[1].AddressOf(ConnectModule.Port)!;
         await using (var source = MilenaClient.Connect(_source.BootstrapServers))
         {
             await source.SendAsync("lines", "0", "1");
@@ -304,12 +313,14 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 
     private async Task<List<string>> UntilNotesAsync(string kind, params string[] beginnings)
     {
-        var (notes, error) = (new List<string>(), default(string));
+        var notes = new List<string>();
+        var error = default(string);
         await Wait.UntilAsync(
             async () =>
             {
                 var round = (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == kind);
-                (notes, error) = ([.. round?.Notes.Select(note => $"{note.Subject}: {note.Text}") ?? []], round?.Error);
+                notes = [.. round?.Notes.Select(note => $"{note.Subject}: {note.Text}") ?? []];
+                error = round?.Error;
                 return notes.Count == beginnings.Length
                     && notes.Zip(beginnings).All(entry => entry.First.StartsWith(entry.Second, StringComparison.Ordinal));
             },

@@ -168,7 +168,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     [Fact]
     public async Task A_topic_tells_these_settings_when_they_are_set_or_asked_for()
     {
-        var (with, without) = (await node.TopicAsync(("confluent.value.schema.validation", "true")), await node.TopicAsync());
+        var with = await node.TopicAsync(("confluent.value.schema.validation", "true"));
+        var without = await node.TopicAsync();
         Assert.True((await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(with))).ContainsKey("confluent.value.schema.validation"));
         Assert.DoesNotContain(
             await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(without)),

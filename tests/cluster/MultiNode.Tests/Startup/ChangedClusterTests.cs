@@ -80,7 +80,8 @@ public sealed class ChangedClusterTests : IDisposable
     /// <summary>The broker comes back without what was written meanwhile, as after a power cut.</summary>
     private async Task LoseAsync(InProcessCluster cluster, Func<Task> write)
     {
-        var (data, earlier) = (cluster.FolderOf(1), Path.Combine(_folder.FullName, "earlier"));
+        var data = cluster.FolderOf(1);
+        var earlier = Path.Combine(_folder.FullName, "earlier");
         await cluster.StopAsync(1);
         foreach (var file in Directory.GetFiles(data, "*", SearchOption.AllDirectories))
         {

@@ -21,7 +21,8 @@ public sealed class DynamicConfigTests
     [Fact]
     public async Task Log_levels_and_listeners_change_without_a_restart_and_listeners_outlive_one()
     {
-        var (oldPort, newPort) = (FreePorts.One(), FreePorts.One());
+        var oldPort = FreePorts.One();
+        var newPort = FreePorts.One();
         using var kept = new CapturedLogs();
         using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: kept);
         await using var cluster = new InProcessCluster();

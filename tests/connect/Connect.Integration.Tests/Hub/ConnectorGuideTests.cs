@@ -144,7 +144,8 @@ public sealed partial class ConnectorGuideTests : IDisposable
         start.Environment["PATH"] = $"{Path.GetDirectoryName(NodeProcess.Program)}:{start.Environment["PATH"]}";
         using var process = Process.Start(start)!;
         var timeout = Wait.Token();
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(timeout), process.StandardError.ReadToEndAsync(timeout));
+        var output = process.StandardOutput.ReadToEndAsync(timeout);
+        var error = process.StandardError.ReadToEndAsync(timeout);
         try
         {
             await process.WaitForExitAsync(timeout);

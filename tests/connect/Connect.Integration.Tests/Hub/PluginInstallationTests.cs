@@ -211,7 +211,8 @@ public sealed class PluginInstallationTests : IDisposable
     public async Task What_a_killed_installation_has_left_is_removed_by_the_next()
     {
         PackWords("1.0.0");
-        var (leftover, atWork) = (Path.Combine(Plugins, ".installing-1"), Path.Combine(Plugins, ".installing-2"));
+        var leftover = Path.Combine(Plugins, ".installing-1");
+        var atWork = Path.Combine(Plugins, ".installing-2");
         foreach (var folder in new[] { leftover, atWork })
         {
             Directory.CreateDirectory(folder);

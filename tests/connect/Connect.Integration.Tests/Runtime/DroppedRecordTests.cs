@@ -119,10 +119,13 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         await WhenDroppedAsync("twice", 11, recent: 11);
     }
 
-    private static JsonElement? DroppedOf(JsonElement status) =>
-        status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() > 0 && tasks[0].TryGetProperty("droppedRecords", out var dropped)
+    private static JsonElement? DroppedOf(JsonElement status)
+    {
+        var tasks = status.GetProperty("tasks");
+        return tasks.GetArrayLength() > 0 && tasks[0].TryGetProperty("droppedRecords", out var dropped)
             ? dropped
             : null;
+    }
 
     private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) => DroppedOf(await connect.WhenStatusAsync(
         connector,

@@ -32,7 +32,8 @@ public sealed class NodeConnectorTests : IDisposable
     [Fact]
     public async Task Lines_of_a_file_go_through_a_topic_into_another_file_once_also_after_the_node_was_killed()
     {
-        var (from, to) = (Path.Combine(_folder, "from.txt"), Path.Combine(_folder, "to.txt"));
+        var from = Path.Combine(_folder, "from.txt");
+        var to = Path.Combine(_folder, "to.txt");
         await File.WriteAllTextAsync(from, "1\n2\n");
         await using var cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new ConnectModule("Files")], nodes: 1, Arguments);
         await PutAsync(cluster[1], "in/config", new() { ["connector.class"] = "FileStreamSource", ["file"] = from, ["topic"] = "lines" });

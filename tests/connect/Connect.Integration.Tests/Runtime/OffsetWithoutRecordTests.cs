@@ -10,7 +10,8 @@ public sealed class OffsetWithoutRecordTests
     [Fact]
     public async Task They_are_wanted_at_once_and_arrive_when_they_are_stored()
     {
-        var (partition, delivery) = (new Dictionary<string, object?>(), new TaskCompletionSource<RecordPosition>());
+        var partition = new Dictionary<string, object?>();
+        var delivery = new TaskCompletionSource<RecordPosition>();
         var sent = new SentRecords((_, _) => false);
         var following = sent.FollowAsync();
         sent.Add(

@@ -77,9 +77,12 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
                 tries.Enqueue(TimeProvider.System.GetTimestamp());
             }
 
-            return records.Count > 0 && tries.Count == 1
-                ? throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) }
-                : ValueTask.CompletedTask;
+            if (records.Count > 0 && tries.Count == 1)
+            {
+                throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) };
+            }
+
+            return ValueTask.CompletedTask;
         };
         await connect.Client.SendAsync("paused", "1", "1");
         await connect.CreateAsync("pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));

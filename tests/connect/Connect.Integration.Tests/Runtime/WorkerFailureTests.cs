@@ -37,7 +37,8 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     public async Task A_reader_of_a_workers_topic_applies_a_record_that_found_no_memory()
     {
         var timeout = Wait.Token();
-        var (applied, tries) = (new List<string?>(), 0);
+        var applied = new List<string?>();
+        var tries = 0;
         await using var topic = new CompactedTopic(connect.Client, "state", 1, Apply, null, new CapturedLogs());
         await topic.OpenAsync(timeout);
 

@@ -56,7 +56,8 @@ public sealed class WorkerSettingsTests
     [Fact]
     public void The_encoding_of_a_secret_is_not_guessed_and_the_cause_is_reported()
     {
-        var (file, warnings) = (Path.GetTempFileName(), new List<string>());
+        var file = Path.GetTempFileName();
+        var warnings = new List<string>();
         var providers = new ConfigProviders(
             new Dictionary<string, string?> { ["config.providers"] = "file", ["config.providers.file.class"] = "FileConfigProvider" }, warnings.Add);
         try
@@ -120,7 +121,8 @@ public sealed class WorkerSettingsTests
     {
         using var lines = new CapturedLogs();
         using var logs = new LogLevels(lines, LogLevel.Warning);
-        var (task, other) = (logs.CreateLogger("Milena.Connect.shop-0"), logs.CreateLogger("Milena.Http"));
+        var task = logs.CreateLogger("Milena.Connect.shop-0");
+        var other = logs.CreateLogger("Milena.Http");
         Assert.Equal((false, false), (task.IsEnabled(LogLevel.Debug), other.IsEnabled(LogLevel.Debug)));
 
         Assert.Contains("Milena.Connect.shop-0", logs.Set("org.apache.kafka.connect", LogLevel.Debug));

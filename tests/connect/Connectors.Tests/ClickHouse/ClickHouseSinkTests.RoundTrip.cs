@@ -43,7 +43,8 @@ public sealed partial class ClickHouseSinkTests
         }, ["12345"]),
         new("UUID", random =>
         {
-            var (high, low) = (~random.NextInt64(), random.NextInt64());
+            var high = ~random.NextInt64();
+            var low = random.NextInt64();
             return (Guid.Parse($"{high:x16}{low:x16}").ToString(), [.. Binary(high, 64), .. Binary(low, 64)]);
         }, ["zzf0c404-5cb3-11e7-907b-a6006ad3dba0", "1"]),
         new("Enum8('a' = 1, 'b' = 2)", random => random.Next(2) == 0 ? ("a", [1]) : ("b", [2]), ["c"]),

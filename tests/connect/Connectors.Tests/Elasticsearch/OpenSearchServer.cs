@@ -61,7 +61,8 @@ public sealed class OpenSearchServer : IDisposable
     /// <summary>The node's home is the temporary folder, because it writes there. Of the modules it has only that for the network.</summary>
     private void Start()
     {
-        var (installed, home) = (Path.Combine(Installation!, "libexec", "opensearch"), _server.Folder);
+        var installed = Path.Combine(Installation!, "libexec", "opensearch");
+        var home = _server.Folder;
         _server.Write("config/opensearch.yml", $"""
             network.host: 127.0.0.1
             http.port: {_port}

@@ -24,7 +24,8 @@ public sealed partial class OpenSearchSinkTests
             var samples = types.SelectMany((type, index) => type.Values.Select(value => (Name: $"f{index}", type.Schema, Value: value))).ToList();
             // A field has one default.
             samples = place == "a default" ? [.. samples.DistinctBy(sample => sample.Name)] : samples;
-            var (topic, first) = ($"t{seed}", Schema.OfStruct(null, new Field("s", Schema.OfStruct(null, new Field("n", Schema.Int8)).Optional())));
+            var topic = $"t{seed}";
+            var first = Schema.OfStruct(null, new Field("s", Schema.OfStruct(null, new Field("n", Schema.Int8)).Optional()));
             var all = Schema.OfStruct(null, [.. samples.DistinctBy(sample => sample.Name).Select(sample => new Field(sample.Name, place switch
             {
                 "in a list" => Schema.OfArray(sample.Schema).Optional(),

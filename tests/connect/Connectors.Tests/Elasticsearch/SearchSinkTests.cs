@@ -58,10 +58,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task Records_that_come_again_or_late_change_nothing()
     {
         await using var sink = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
-        var (first, second, gone) = (
-            Record("orders", 0, "a", ("n", 1L)),
-            Record("orders", 1, "a", ("n", 2L)),
-            new SinkRecord(new RecordOrigin("orders", 0, 3), null, "b", null, null));
+        var first = Record("orders", 0, "a", ("n", 1L));
+        var second = Record("orders", 1, "a", ("n", 2L));
+        var gone = new SinkRecord(new RecordOrigin("orders", 0, 3), null, "b", null, null);
         await sink.PutAsync(first, second, Record("orders", 2, "b", ("n", 3L)), gone, Record("log", 4, null, ("n", 4L)));
         await sink.FlushAsync();
 

@@ -52,7 +52,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
     [MemberData(nameof(Cases))]
     public async Task No_record_is_skipped_replaced_or_doubled(string sink, int seed)
     {
-        var (random, target) = (new Random(seed), await Targets[sink](this));
+        var random = new Random(seed);
+        var target = await Targets[sink](this);
         var log = new ForkedLog(target.Connector, target.Settings);
         var start = 0;
         log.Append(4 * FlushSize);
@@ -80,7 +81,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             }
         }
 
-        var (all, found) = (Enumerable.Range(0, log.Written), (await target.ReadIdsAsync()).Order());
+        var all = Enumerable.Range(0, log.Written);
+        var found = (await target.ReadIdsAsync()).Order();
         Assert.Equal(
             target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.Keys) : all,
             target.Promise == Promise.AtLeastOnce ? found.Distinct() : found);

@@ -24,7 +24,9 @@ public class DroppedRecordTests
                 ".json" => FolderSource.Of<SpoolDirJsonSourceConnector>(settings),
                 _ => FolderSource.Of<SpoolDirElfSourceConnector>(settings[..^1]),
             }).StartAsync();
-            var (text, bad, lines) = (head, new List<string>(), head.Count('\n'));
+            var text = head;
+            var bad = new List<string>();
+            var lines = head.Count('\n');
             for (var round = 0; round < 3; round++)
             {
                 // Only a good record stores an offset, so each part has one.

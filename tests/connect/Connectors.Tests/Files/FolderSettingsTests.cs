@@ -107,8 +107,8 @@ public class FolderSettingsTests
     {
         await using var source = FolderSource.OfCsv();
         source.Write("a.csv", "id\n1\n2\n3\n");
-        var (partition, offset) = (
-            new Dictionary<string, object?> { ["fileName"] = "a.csv" }, new Dictionary<string, object?> { ["offset"] = 2L, ["length"] = 9L });
+        var partition = new Dictionary<string, object?> { ["fileName"] = "a.csv" };
+        var offset = new Dictionary<string, object?> { ["offset"] = 2L, ["length"] = 9L };
         var connector = new SpoolDirCsvSourceConnector();
         connector.CheckOffset(partition, offset);
         Assert.Throws<ConnectException>(() => connector.CheckOffset(partition, new Dictionary<string, object?> { ["offset"] = 2L }));

@@ -37,7 +37,8 @@ public class GuessedTypeTests
     [Fact]
     public async Task No_text_is_lost_without_a_notice()
     {
-        var (typed, reported) = (0, 0);
+        var typed = 0;
+        var reported = 0;
         foreach (var seed in TestProfile.Seeds(150, 5_000))
         {
             var random = new Random(seed);

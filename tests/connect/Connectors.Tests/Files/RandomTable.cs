@@ -13,7 +13,9 @@ internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IR
     public static RandomTable Of(Random random)
     {
         var first = new DateOnly(2025, 1, 1);
-        var (scale, max, min) = (random.Next(1, 4), Pick(random, 9, 900, 90_000, 9_000_000), Pick(random, 0, 0, -1));
+        var scale = random.Next(1, 4);
+        var max = Pick(random, 9, 900, 90_000, 9_000_000);
+        var min = Pick(random, 0, 0, -1);
         var days = Pick(random, 12, 700);
         Column id = new("id", typeof(long), row => row + 1L);
         Column name = new("name", typeof(string), _ => Pick(random, People));

@@ -11,11 +11,16 @@ public class RandomTableTests(ITestOutputHelper output)
     [Fact]
     public async Task No_file_is_misread_without_a_notice()
     {
-        var (files, reported, rejected, faults) = (0, 0, 0, new List<string>());
+        var files = 0;
+        var reported = 0;
+        var rejected = 0;
+        var faults = new List<string>();
         foreach (var seed in TestProfile.Seeds(300, 5_000))
         {
             var reading = await ReadAsync(seed, isPlain: false);
-            (files, reported, rejected) = (files + 1, reported + (reading.Notice.Length > 0 ? 1 : 0), rejected + (reading.IsRejected ? 1 : 0));
+            files = files + 1;
+            reported = reported + (reading.Notice.Length > 0 ? 1 : 0);
+            rejected = rejected + (reading.IsRejected ? 1 : 0);
             if (reading.FindUnreportedDifference() is { } difference)
             {
                 faults.Add(reading.Describe(seed, difference));
@@ -29,7 +34,8 @@ public class RandomTableTests(ITestOutputHelper output)
     [Fact]
     public async Task Plain_files_arrive_as_they_are_and_get_no_notice()
     {
-        var (files, faults) = (0, new List<string>());
+        var files = 0;
+        var faults = new List<string>();
         foreach (var seed in TestProfile.Seeds(100, 1_500))
         {
             var reading = await ReadAsync(seed, isPlain: true);

@@ -23,7 +23,8 @@ internal sealed class SavedTable
         var width = table.Columns.Count;
         if (!isPlain)
         {
-            (_separator, _lineEnd) = (Pick(random, ",", ",", ";", ";", "\t", "|"), Pick(random, "\n", "\r\n"));
+            _separator = Pick(random, ",", ",", ";", ";", "\t", "|");
+            _lineEnd = Pick(random, "\n", "\r\n");
             (_numbers.NumberDecimalSeparator, _numbers.NumberGroupSeparator) =
                 Pick(random, (".", ","), (".", ","), (",", "."), (",", "."), (",", "\u00A0"), (".", "'"));
             _dates = Pick(random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd", "dd-MM-yyyy");

@@ -43,7 +43,12 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
     public ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
     {
         Rejected.Add((record.Origin.Offset, cause.Message));
-        return EndsOnErrors ? throw new ConnectException("The task ends.", cause) : ValueTask.CompletedTask;
+        if (EndsOnErrors)
+        {
+            throw new ConnectException("The task ends.", cause);
+        }
+
+        return ValueTask.CompletedTask;
     }
 
     public async Task PutAsync(params IReadOnlyList<SinkRecord> records)

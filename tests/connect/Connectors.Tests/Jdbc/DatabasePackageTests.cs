@@ -152,7 +152,8 @@ public sealed class DatabasePackageTests : IDisposable
         const string Url = "jdbc:oracle:thin:@asgard";
         await using var status = new TestSource(Url);
         using var parameter = new OracleParameter();
-        var (table, column) = (new TableName(null, null, "T"), new Column("C", type, IsNullable: true));
+        var table = new TableName(null, null, "T");
+        var column = new Column("C", type, IsNullable: true);
 
         new ColumnWriter(Open(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status).Set(parameter, value);
 
@@ -182,7 +183,9 @@ public sealed class DatabasePackageTests : IDisposable
 
     private static OracleParameter Bind(string type, object? value)
     {
-        var (dialect, name, parameter) = (Open("jdbc:oracle:thin:@asgard").Dialect, TypeName.Parse(type), new OracleParameter());
+        var dialect = Open("jdbc:oracle:thin:@asgard").Dialect;
+        var name = TypeName.Parse(type);
+        var parameter = new OracleParameter();
         dialect.SetValue(parameter, Schema.String, value, name, dialect.Classify(name));
         return parameter;
     }

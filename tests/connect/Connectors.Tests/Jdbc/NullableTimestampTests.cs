@@ -28,18 +28,21 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     [MemberData(nameof(Seeds))]
     public async Task Each_new_row_and_each_update_arrives_once_over_restarts(string kind, int seed)
     {
-        var (database, random) = (servers.Create(kind), new Random(seed));
+        var database = servers.Create(kind);
+        var random = new Random(seed);
         database.Run($"CREATE TABLE sales (id {database.Counter}, n INT, updated_at {database.Time})");
         // Otherwise the source's open query would lock out this test's writes.
         database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
         await using var source = await new TestSource(database.Url, ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
-        var (rows, version) = (0, 0);
+        var rows = 0;
+        var version = 0;
         for (var round = 1; round <= 8; round++)
         {
             var now = $"'2020-01-01 00:00:{round:00}'";
             string[] times = ["NULL", now, now, "'2001-01-01 00:00:00'", database.IsMySql ? "0" : "NULL"];
             var updated = Enumerable.Range(1, rows).Where(_ => random.Next(4) == 0).ToList();
-            var (first, inserted) = (version + 1, random.Next(1, 8));
+            var first = version + 1;
+            var inserted = random.Next(1, 8);
             database.RunTogether(
             [
                 .. updated.Select(id => $"UPDATE sales SET n = {++version}, updated_at = {now} WHERE id = {id}"),

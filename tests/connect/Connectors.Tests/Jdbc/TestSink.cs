@@ -52,7 +52,12 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
     public ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
     {
         Rejected.Add((record.Origin.Offset, cause.Message));
-        return EndsOnErrors ? throw new ConnectException("The task ends.", cause) : ValueTask.CompletedTask;
+        if (EndsOnErrors)
+        {
+            throw new ConnectException("The task ends.", cause);
+        }
+
+        return ValueTask.CompletedTask;
     }
 
     public async Task PutAsync(params SinkRecord[] records) => await _task.PutAsync(records, default);

@@ -25,7 +25,8 @@ public sealed class BinlogTests(DatabaseServers servers)
 
         var records = await db.ExpectAsync("c 1|apple", "u 1|pear", "d 1|pear", "tombstone 1", "c 2|pear", "d 0|old", "tombstone 0", "t ");
 
-        var (update, source) = ((Struct)records[1].Value!, (Struct)((Struct)records[1].Value!)["source"]!);
+        var update = (Struct)records[1].Value!;
+        var source = (Struct)((Struct)records[1].Value!)["source"]!;
         Assert.Equal("1|apple", CapturedServer.Show((Struct?)update["before"]));
         Assert.Equal(($"shop.{db.Name}.t", $"shop.{db.Name}.t.Envelope"), (records[1].Topic, update.Schema.Name));
         Assert.Equal($"io.debezium.connector.{kind}.Source", source.Schema.Name);
@@ -162,7 +163,8 @@ public sealed class BinlogTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create(kind));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
-        var (end, gtids) = (db.End, db.Query(db.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed"));
+        var end = db.End;
+        var gtids = db.Query(db.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed");
         db.Run("INSERT INTO t VALUES (2)");
         var offset = new Dictionary<string, object?>
         {
@@ -224,7 +226,8 @@ public sealed class BinlogTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL");
         await db.StartWithTableAsync();
-        var (text, setting) = (new string('x', 400), db.IsMariaDb ? "GLOBAL log_bin_compress" : "binlog_transaction_compression");
+        var text = new string('x', 400);
+        var setting = db.IsMariaDb ? "GLOBAL log_bin_compress" : "binlog_transaction_compression";
 
         db.Run(
             $"SET {setting} = ON", $"ALTER TABLE t ADD n INT COMMENT '{text}'", $"INSERT INTO t VALUES (1, '{text}', 1), (2, '{text}', 2)",

@@ -15,7 +15,8 @@ public sealed class MySqlCertificateTests
         using var certificates = new TestCertificates();
         using var ofServer = certificates.Issue("CN=server", host: "elsewhere");
         using var ofClient = certificates.Issue("CN=client");
-        var (pem, store) = (certificates.Write("server.pem", TestCertificates.PemOf(ofServer)), Path.Combine(certificates.Folder, "client.p12"));
+        var pem = certificates.Write("server.pem", TestCertificates.PemOf(ofServer));
+        var store = Path.Combine(certificates.Folder, "client.p12");
         await File.WriteAllBytesAsync(store, ofClient.Export(X509ContentType.Pkcs12, TestCertificates.Password));
         using var server = new MySqlServer(kind, $"--ssl-ca={certificates.Authority}", $"--ssl-cert={pem}", $"--ssl-key={pem}");
         await using var db = new CapturedServer(

@@ -50,7 +50,9 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
             ("incremental.snapshot.chunk.size", $"{random.Next(2, 12)}"));
         await using var writer = await db.OpenAsync();
         var driver = new KillDriver(db, random, isExactlyOnce: !logsColumns || random.Next(2) == 0);
-        var (tables, names, isStarted) = (new List<RandomTable>(), 0, false);
+        var tables = new List<RandomTable>();
+        var names = 0;
+        var isStarted = false;
         await RunAsync($"USE {db.Name}", "SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE TABLE t0 (uid INT PRIMARY KEY)");
         foreach (var prefix in new[] { "t", "t", "late", "late", "hidden" })
         {

@@ -46,7 +46,9 @@ internal sealed class RandomTable
 
     public RandomTable(string name, Random random, bool isMariaDb)
     {
-        (Name, _random, _isMariaDb) = (name, random, isMariaDb);
+        Name = name;
+        _random = random;
+        _isMariaDb = isMariaDb;
         var key = Keys[random.Next(Keys.Length - (isMariaDb ? 0 : 1))];
         _keyOf = key.Values;
         var columns = Enumerable.Range(0, random.Next(1, 5)).Select(_ => AddColumn()).ToList();

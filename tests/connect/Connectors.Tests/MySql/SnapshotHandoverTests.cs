@@ -193,7 +193,8 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         db.Run([.. $"CREATE TABLE t {table}".Split(';'), $"INSERT INTO t {row}"]);
         await db.StartAsync();
         var read = Assert.Single(await db.ReadAsync(1));
-        var (key, shown) = (CapturedServer.Show((Struct?)read.Key), CapturedServer.Show(read)[2..]);
+        var key = CapturedServer.Show((Struct?)read.Key);
+        var shown = CapturedServer.Show(read)[2..];
 
         db.Run("DELETE FROM t", $"INSERT INTO t {row}");
 

@@ -19,7 +19,8 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
     public async Task Replaying_the_topics_gives_the_tables(int seed)
     {
         var random = new Random(seed);
-        var (isForAllTables, isViaRoot) = (seed % 2 == 0, seed % 4 < 2);
+        var isForAllTables = seed % 2 == 0;
+        var isViaRoot = seed % 4 < 2;
         await using var database = new CapturedDatabase(
             servers, ("skipped.operations", "none"), ("max.batch.size", $"{random.Next(3, 40)}"),
             ("incremental.snapshot.chunk.size", $"{random.Next(2, 30)}"), ("provide.transaction.metadata", $"{random.Next(4) == 0}"));

@@ -90,7 +90,8 @@ internal sealed class RandomTables : IDisposable
     public void Migrate()
     {
         var table = _tables[_random.Next(_tables.Count)];
-        var (name, fresh) = (table.Name, $"c{++_names}");
+        var name = table.Name;
+        var fresh = $"c{++_names}";
         switch (_random.Next(12))
         {
             case 0:
@@ -122,7 +123,8 @@ internal sealed class RandomTables : IDisposable
                 Try($"ALTER TABLE {name} REPLICA IDENTITY {(_random.Next(2) == 0 ? "FULL" : "DEFAULT")}");
                 break;
             case 9 when table.IsPartitioned:
-                var (partition, first) = ($"{name}_p{_names}", _names * 1000);
+                var partition = $"{name}_p{_names}";
+                var first = _names * 1000;
                 Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; "
                     + $"ALTER TABLE staged RENAME TO {partition}; "
                     + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
@@ -181,7 +183,8 @@ internal sealed class RandomTables : IDisposable
     private string NextChange()
     {
         var table = _tables[_random.Next(_tables.Count)];
-        var (name, some) = (table.Name, $"row_id % 11 = {_random.Next(11)}");
+        var name = table.Name;
+        var some = $"row_id % 11 = {_random.Next(11)}";
         return _random.Next(6) switch
         {
             0 => Insert(table, name, _random.Next(150), _random.Next(1, 12)),

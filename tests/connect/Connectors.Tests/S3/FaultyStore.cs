@@ -49,7 +49,8 @@ internal sealed class FaultyStore : IAsyncDisposable
 
     private async Task RespondAsync(HttpContext context)
     {
-        var (method, path) = (context.Request.Method, context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        var method = context.Request.Method;
+        var path = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         Requests.Enqueue($"{method} {path}");
         Headers[$"{method} {path}"] =
             context.Request.Headers.ToDictionary(header => header.Key, header => $"{header.Value}", StringComparer.OrdinalIgnoreCase);
@@ -57,16 +58,19 @@ internal sealed class FaultyStore : IAsyncDisposable
         await context.Request.Body.CopyToAsync(body);
         await Gate.WaitAsync(context.RequestAborted);
         var query = context.Request.Query;
-        var (status, response) = (0, Array.Empty<byte>());
+        var status = 0;
+        var response = Array.Empty<byte>();
         if (Fault(method, path) is { } fault)
         {
-            (status, response) = (fault.Status, Xml($"<Error><Code>{fault.Code}</Code><Message>As the test wants it.</Message></Error>"));
+            status = fault.Status;
+            response = Xml($"<Error><Code>{fault.Code}</Code><Message>As the test wants it.</Message></Error>");
         }
         else if (method == "GET" && path.Contains("uploads", StringComparison.Ordinal))
         {
             var uploads = Unfinished.Where(pair => pair.Value.StartsWith($"{query["prefix"]}", StringComparison.Ordinal))
                 .Select(pair => $"<Upload><Key>{pair.Value}</Key><UploadId>{pair.Key}</UploadId></Upload>");
-            (status, response) = (200, Xml($"<ListMultipartUploadsResult>{string.Concat(uploads)}</ListMultipartUploadsResult>"));
+            status = 200;
+            response = Xml($"<ListMultipartUploadsResult>{string.Concat(uploads)}</ListMultipartUploadsResult>");
         }
         else if (method == "PUT" && path.EndsWith("?tagging", StringComparison.Ordinal))
         {

@@ -79,7 +79,8 @@ internal sealed class GcsMock
     {
         var boundary =
             MediaTypeHeaderValue.Parse(request.Headers["Content-Type"]).Parameters.Single(parameter => parameter.Name == "boundary").Value!;
-        var (reader, parts) = (new MultipartReader(boundary.Trim('"'), new MemoryStream(request.Bytes)), new List<byte[]>());
+        var reader = new MultipartReader(boundary.Trim('"'), new MemoryStream(request.Bytes));
+        var parts = new List<byte[]>();
         while (await reader.ReadNextSectionAsync() is { } section)
         {
             using var bytes = new MemoryStream();
@@ -120,7 +121,8 @@ internal sealed class GcsMock
             return Error(Uploads.Remove(id) ? 499 : 404, "Client Closed Request");
         }
 
-        var (range, (name, kept)) = (ContentRangeHeaderValue.Parse(request.Headers["Content-Range"]), Uploads[id]);
+        var range = ContentRangeHeaderValue.Parse(request.Headers["Content-Range"]);
+        var (name, kept) = Uploads[id];
         if (range.From > kept.Length || range.To - range.From + 1 != request.Bytes.Length
             || (!range.HasLength && request.Bytes.Length % PartUnit != 0))
         {
@@ -167,14 +169,16 @@ internal sealed class GcsMock
             return new TestResponse("", 204);
         }
 
-        var (bytes, generation) = (found.Bytes, ("x-goog-generation", $"{found.Generation}"));
+        var bytes = found.Bytes;
+        var generation = ("x-goog-generation", $"{found.Generation}");
         if (!request.Headers.TryGetValue("Range", out var text))
         {
             return new TestResponse(bytes, 200, null, generation);
         }
 
         var range = RangeHeaderValue.Parse(text).Ranges.Single();
-        var (first, last) = ((int)range.From!.Value, (int)Math.Min(range.To!.Value, bytes.Length - 1));
+        var first = (int)range.From!.Value;
+        var last = (int)Math.Min(range.To!.Value, bytes.Length - 1);
         return first >= bytes.Length
             ? new TestResponse("Request range not satisfiable", 416)
             : new TestResponse(bytes[first..(last + 1)], 206, null, generation, ("Content-Range", $"bytes {first}-{last}/{bytes.Length}"));

@@ -24,7 +24,8 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             using var bucket = store.Open("");
             // The source's reader, which stands in for an engine here, reads no microseconds.
             var expected = await WriteAsync(store, seed, 40, hasTimes: false);
-            var (table, rows) = (new IcebergReader(bucket), new List<string>());
+            var table = new IcebergReader(bucket);
+            var rows = new List<string>();
             var columns = ColumnsOf((await table.MetadataAsync())["schemas"]!.AsArray()[^1]!, []).ToList();
             Assert.Distinct(columns.Select(column => string.Join('.', column.Path).ToLowerInvariant()));
             Assert.DoesNotContain(columns, column => column.Path[^1] is "" or "cut\ufffd" || column.Path is ["$path"]);
@@ -150,7 +151,8 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     {
         var random = new RandomRecords(seed, hasSchemas: seed % 2 == 0, hasTimes);
         var made = Enumerable.Range(0, count).Select(id => random.Next(id % 2, id / 2, id)).ToList();
-        var (sinks, rejected) = (new[] { await StartAsync(store, 5), await StartAsync(store, 5) }, new Dictionary<int, string>());
+        var sinks = new[] { await StartAsync(store, 5), await StartAsync(store, 5) };
+        var rejected = new Dictionary<int, string>();
         for (var id = 0; id < count + 2; id++)
         {
             var partition = id % 2;

@@ -55,7 +55,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         // manifest, a list, a version and the hint.
         foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
         {
-            var (folder, writes) = (("milena.iceberg.dir", $"{lost}/iceberg"), -2);
+            var folder = ("milena.iceberg.dir", $"{lost}/iceberg");
+            var writes = -2;
             var records = Records.Range(0, 4).Select((record, at) => record with { Topic = at % 2 == 0 ? "even" : "odd" }).ToList();
             await using var first = await StartAsync(4, folder, ("topics.dir", $"{lost}/topics"));
             _mock.After = request => request.Method == "POST" && ++writes == lost ? GcsMock.Error(400, "Lost.") : null;

@@ -60,9 +60,8 @@ public sealed class ObjectCompletionTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"), ("schema.compatibility", "BACKWARD"));
-        var (old, current) = (
-            Schema.OfStruct("Order", new Field("id", Schema.Int32)) with { Version = 1 },
-            Schema.OfStruct("Order", new Field("id", Schema.Int64), new Field("note", Schema.String.WithDefault("none"))) with { Version = 2 });
+        var old = Schema.OfStruct("Order", new Field("id", Schema.Int32)) with { Version = 1 };
+        var current = Schema.OfStruct("Order", new Field("id", Schema.Int64), new Field("note", Schema.String.WithDefault("none"))) with { Version = 2 };
         await sink.PutAsync(
             Records.Of(0, current, new Struct(current) { ["id"] = 0L, ["note"] = "a" }),
             Records.Of(1, old, new Struct(old) { ["id"] = 1 }),

@@ -87,7 +87,9 @@ public sealed class ObjectSinkTests(TestStores stores)
             store.Fault = (_, _) => null;
             await using var sink = await TestSink.StartAsync(bucket, settings);
             store.Fault = (method, _) => method == "PUT" && faults.TryDequeue(out var fails) && fails ? (500, "InternalError") : null;
-            var (next, death, records) = (committed, random.Next(1, 12), Array.Empty<SinkRecord>());
+            var next = committed;
+            var death = random.Next(1, 12);
+            var records = Array.Empty<SinkRecord>();
             for (var i = 0; i < death && next < Count; i++)
             {
                 if (records.Length == 0)

@@ -94,7 +94,8 @@ public sealed class ObjectSourceTests(TestStores stores)
         var store = await stores.CreateAsync(kind);
         // Without zeros in front, names do not sort as offsets do.
         await using var sink = await store.StartSinkAsync(("flush.size", "4"), ("filename.offset.zero.pad.width", "0"));
-        var (source, read) = (new TestSource(store), new List<long>());
+        var source = new TestSource(store);
+        var read = new List<long>();
         await sink.PutAsync(Records.Range(0, 12));
         foreach (var max in new[] { 1, 3, 5 })
         {
@@ -187,7 +188,8 @@ public sealed class ObjectSourceTests(TestStores stores)
     public async Task A_first_object_is_not_read_without_its_keys_and_headers_when_the_sink_dies_between_them(int written, bool isTombstone)
     {
         var mock = new GcsMock();
-        var (store, writes) = (await stores.CreateAsync(mock), 0);
+        var store = await stores.CreateAsync(mock);
+        var writes = 0;
         (string, string?)[] whole = [("store.kafka.keys", "true"), ("store.kafka.headers", "true"), ("behavior.on.null.values", "write")];
         SinkRecord[] records = [(isTombstone ? Records.Of(0, null, null) : Records.Plain(0)) with { Headers = [new("source", null, "web")] }];
         var source = new TestSource(store);
@@ -277,7 +279,8 @@ public sealed class ObjectSourceTests(TestStores stores)
         await WriteAsync(store, Records.Range(0, 2));
         using var bucket = store.Open("");
         await bucket.PutAsync("topics/orders/notes.txt", new MemoryStream([1]), default);
-        var (connector, context) = (new GcsSourceConnector(), new TestSource(store));
+        var connector = new GcsSourceConnector();
+        var context = new TestSource(store);
         await using var task = connector.CreateTask();
         await task.StartAsync(context, store.Configure(connector, ("gcs.part.retries", "0")), default);
 

@@ -15,7 +15,11 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     private readonly S3SinkTask _task;
 
-    private TestSink(FakeTimeProvider clock, StoreKind kind) => (Clock, _task) = (clock, new S3SinkTask(clock, kind));
+    private TestSink(FakeTimeProvider clock, StoreKind kind)
+    {
+        Clock = clock;
+        _task = new S3SinkTask(clock, kind);
+    }
 
     public string ConnectorName => "lake";
 
@@ -72,7 +76,12 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
     public ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
     {
         Rejected.Add((record.Origin.Offset, cause.Message));
-        return EndsOnErrors ? throw new ConnectException("The task ends.", cause) : ValueTask.CompletedTask;
+        if (EndsOnErrors)
+        {
+            throw new ConnectException("The task ends.", cause);
+        }
+
+        return ValueTask.CompletedTask;
     }
 
     public async Task PutAsync(params IReadOnlyList<SinkRecord> records) => await _task.PutAsync(records, default);

@@ -94,7 +94,8 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
             Wait.Until(() => ServerProcess.Listens(_azuritePort), () => "Azurite answers");
         }
 
-        var (url, name) = ($"http://127.0.0.1:{_azuritePort}/{Account}", $"container-{Guid.NewGuid():N}");
+        var url = $"http://127.0.0.1:{_azuritePort}/{Account}";
+        var name = $"container-{Guid.NewGuid():N}";
         await new BlobContainerClient(
             new Uri($"{url}/{name}"),
             new StorageSharedKeyCredential(Account, _accountKey),

@@ -11,7 +11,9 @@ public class SalesforceSinkTests
     public async Task Records_say_themselves_what_is_done_with_them()
     {
         await using var salesforce = await StandIn.StartAsync();
-        var (changed, gone, alsoGone) = (salesforce.Save(0, "old"), salesforce.Save(0, "gone"), salesforce.Save(0, "also gone"));
+        var changed = salesforce.Save(0, "old");
+        var gone = salesforce.Save(0, "gone");
+        var alsoGone = salesforce.Save(0, "also gone");
         await using var sink = await StartAsync(salesforce);
 
         await sink.PutAsync(

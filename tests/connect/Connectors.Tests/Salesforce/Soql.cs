@@ -59,7 +59,8 @@ internal sealed partial class Soql
         while (_words.TryPeek(out var word) && word == "OR")
         {
             _words.Dequeue();
-            var (left, right) = (result, ReadAll());
+            var left = result;
+            var right = ReadAll();
             result = record => left(record) || right(record);
         }
 
@@ -72,7 +73,8 @@ internal sealed partial class Soql
         while (_words.TryPeek(out var word) && word == "AND")
         {
             _words.Dequeue();
-            var (left, right) = (result, ReadOne());
+            var left = result;
+            var right = ReadOne();
             result = record => left(record) && right(record);
         }
 

@@ -134,7 +134,9 @@ public sealed class ChangeTableTests
 
         for (var step = 1; step <= 6; step++)
         {
-            var (count, deleted, updated) = (driver.Records.Count, random.Next(50), random.Next(50, 100));
+            var count = driver.Records.Count;
+            var deleted = random.Next(50);
+            var updated = random.Next(50, 100);
             db.Commit($"DELETE FROM dbo.later WHERE id = {deleted}", $"UPDATE dbo.later SET n = {step} WHERE id = {updated}");
             table.Remove(deleted);
             table[updated] = step;

@@ -19,7 +19,8 @@ public sealed class JdbcDialectTests
             Schema.Int8, Schema.Int32, Schema.Int64, Schema.Float32, Schema.Float64, Schema.Boolean, Schema.String, Schema.Bytes,
             LogicalTypes.DecimalSchema(2), LogicalTypes.DateSchema, LogicalTypes.TimeSchema, LogicalTypes.TimestampSchema,
         ];
-        var (table, west) = (_dialect.Quote(new TableName("shop", "dbo", "a]; b")), WallClock.Of("-05:00").Zone);
+        var table = _dialect.Quote(new TableName("shop", "dbo", "a]; b"));
+        var west = WallClock.Of("-05:00").Zone;
         string[] statements =
         [
             .. queries.Select(name => (string)typeof(Dialect).GetProperty(name, BindingFlags.NonPublic | BindingFlags.Instance)!.GetValue(_dialect)!),

@@ -77,7 +77,8 @@ internal sealed class StandIn : IDisposable
                 AddColumns(Alter(add), add.Definition);
                 break;
             case AlterTableDropTableElementStatement drop:
-                var (table, column) = (Alter(drop), drop.AlterTableDropTableElements[0].Name.Value);
+                var table = Alter(drop);
+                var column = drop.AlterTableDropTableElements[0].Name.Value;
                 Query(
                     $"DELETE FROM sys.columns WHERE object_id = @0 AND name = @1; ALTER TABLE dbo.[{table}] DROP COLUMN [{column}]",
                     IdOf(table), column);
@@ -113,7 +114,9 @@ internal sealed class StandIn : IDisposable
     {
         foreach (var column in definition.ColumnDefinitions)
         {
-            var (id, name, type) = (++_count, column.ColumnIdentifier.Value, column.DataType as SqlDataTypeReference);
+            var id = ++_count;
+            var name = column.ColumnIdentifier.Value;
+            var type = column.DataType as SqlDataTypeReference;
             var isKey = column.Constraints.Any(constraint => constraint is UniqueConstraintDefinition { IsPrimaryKey: true });
             var constant = column.DefaultConstraint is { } given ? $"({TransactSql.TextOf(given.Expression)})" : null;
             Query(
@@ -205,7 +208,9 @@ internal sealed class StandIn : IDisposable
             var later = new List<Action>();
             foreach (var id in olds.Keys.Union(news.Keys))
             {
-                var (old, now, sequence) = (olds.GetValueOrDefault(id), news.GetValueOrDefault(id), new Lsn((UInt128)(++_count)).ToBytes());
+                var old = olds.GetValueOrDefault(id);
+                var now = news.GetValueOrDefault(id);
+                var sequence = new Lsn((UInt128)(++_count)).ToBytes();
                 var changed = Enumerable.Range(0, instance.Columns.Count).Where(at => !Equals(old?[at], now?[at])).ToList();
                 if (old is null || now is null || changed.Exists(at => Is(at, Key)))
                 {

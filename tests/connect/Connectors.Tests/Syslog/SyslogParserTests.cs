@@ -110,7 +110,8 @@ public class SyslogParserTests
         for (var step = 1; step <= bytes.Length; step++)
         {
             var messages = new List<string>();
-            var (taken, end) = (0, 0);
+            var taken = 0;
+            var end = 0;
             do
             {
                 end = Math.Min(end + step, bytes.Length);

@@ -74,7 +74,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     {
         using var leaving = new CancellationTokenSource();
         await BeginRoundAsync();
-        var (first, again) = (RegisterAsync("users", "\"int\""), RegisterAsync("users", "\"int\""));
+        var first = RegisterAsync("users", "\"int\"");
+        var again = RegisterAsync("users", "\"int\"");
         var incompatible = RegisterAsync("users", "\"string\"");
         var left = RegisterAsync("left", "\"bytes\"", leaving.Token);
         var large = RegisterAsync("large", $$"""{"type":"record","name":"Large","doc":"{{new string('x', 2 << 20)}}","fields":[]}""");
@@ -93,7 +94,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     {
         await using var other = await StartAsync(milena.Broker, _options.Topic);
         var before = await BeginRoundAsync();
-        var (first, second) = (RegisterAsync("users", "\"int\""), RegisterAsync("users", "\"string\""));
+        var first = RegisterAsync("users", "\"int\"");
+        var second = RegisterAsync("users", "\"string\"");
         await LoseNextRoundAsync(before, first, () => other.RegisterAsync("users", "\"string\""));
         Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => first)).ErrorCode);
         Assert.Equal((2, 1), ((await second).Id, (await second).Version));
@@ -138,12 +140,19 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     [Fact]
     public async Task A_read_does_not_join_a_request_that_is_under_way()
     {
-        var (calls, begun, released) = (0, NewSignal(), NewSignal());
+        var calls = 0;
+        var begun = NewSignal();
+        var released = NewSignal();
         var shared = new SharedCall<int>(async () =>
         {
             begun.TrySetResult();
             await released.Task;
-            return ++calls == 1 ? throw new TimeoutException() : calls;
+            if (++calls == 1)
+            {
+                throw new TimeoutException();
+            }
+
+            return calls;
         });
         var first = shared.JoinAsync();
         await begun.Task;

@@ -43,7 +43,8 @@ public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<M
     {
         await using var registry = await RegistryInTest.StartAsync(milena.Broker);
         using var client = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = registry.Url });
-        var (v1, v2) = (RegistryInTest.Record("User", "id:int"), RegistryInTest.Record("User", "id:int", "name:string"));
+        var v1 = RegistryInTest.Record("User", "id:int");
+        var v2 = RegistryInTest.Record("User", "id:int", "name:string");
         var id = await client.RegisterSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v1, SchemaType.Avro));
         Assert.Equal(v1, (await client.GetSchemaAsync(id)).SchemaString);
         Assert.Equal(

@@ -21,7 +21,9 @@ internal sealed class RegistryInTest : IAsyncDisposable
 
     private RegistryInTest(MilenaClient client, RegistryServer server, string topic)
     {
-        (_client, _server, Topic) = (client, server, topic);
+        _client = client;
+        _server = server;
+        Topic = topic;
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
         // Ask as an old Java client does, whose responds are short enough to be compared as text.
         Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");

@@ -118,7 +118,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         }
 
         (await _source.GetAsync("/mode/z-part")).AssertError(40409);
-        var (written, writes) = (_own.Local.Log.State.NextOffset, _link.Writes);
+        var written = _own.Local.Log.State.NextOffset;
+        var writes = _link.Writes;
         await _mirrors[0].CopyAsync(_ => true, _ => true, default);
         Assert.Equal((written, writes), (_own.Local.Log.State.NextOffset, _link.Writes));
     }
@@ -130,7 +131,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData(5, 4)]
     public void No_new_id_is_one_that_was_lost_with_the_source_also_if_that_had_a_mirror(int? sourceSlot, int ownSlot)
     {
-        var (source, own) = (new RegistryOptions { IdentitySlot = () => sourceSlot }, new RegistryOptions { IdentitySlot = () => ownSlot });
+        var source = new RegistryOptions { IdentitySlot = () => sourceSlot };
+        var own = new RegistryOptions { IdentitySlot = () => ownSlot };
         foreach (var highestCopied in new[] { 0, 1, RegistryMirror.FirstOwnId - 1, RegistryMirror.FirstOwnId + ownSlot, 1_500_000_001 })
         {
             Assert.Empty(IdsAfter(highestCopied, source).Intersect(IdsAfter(highestCopied, own)));

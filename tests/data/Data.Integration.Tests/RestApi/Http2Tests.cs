@@ -55,7 +55,11 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     {
         private readonly PipeReader _pieces;
 
-        public DuplexContent(PipeReader pieces) => (_pieces, Headers.ContentType) = (pieces, new("application/json"));
+        public DuplexContent(PipeReader pieces)
+        {
+            _pieces = pieces;
+            Headers.ContentType = new("application/json");
+        }
 
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {

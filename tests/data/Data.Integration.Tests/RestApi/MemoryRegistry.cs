@@ -25,9 +25,12 @@ internal sealed class MemoryRegistry : ISchemaRegistry
     {
         lock (_lock)
         {
-            return id > 0 && id <= _byId.Count && !_deletedIds.Contains(id)
-                ? new(new RegisteredSchema(id, null, null, null, _byId[id - 1].Schema))
-                : throw new RegistryException(40403, $"Schema {id} not found");
+            if (id <= 0 || id > _byId.Count || _deletedIds.Contains(id))
+            {
+                throw new RegistryException(40403, $"Schema {id} not found");
+            }
+
+            return new(new RegisteredSchema(id, null, null, null, _byId[id - 1].Schema));
         }
     }
 
@@ -40,9 +43,12 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         {
             var ids = IdsOf(subject);
             var number = version ?? ids.Count;
-            return number > 0 && number <= ids.Count
-                ? new(Registered(subject, number))
-                : throw new RegistryException(40402, $"Version {number} not found.");
+            if (number <= 0 || number > ids.Count)
+            {
+                throw new RegistryException(40402, $"Version {number} not found.");
+            }
+
+            return new(Registered(subject, number));
         }
     }
 
@@ -53,7 +59,12 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         lock (_lock)
         {
             var index = IdsOf(subject).FindIndex(id => IsSame(_byId[id - 1].Schema, parsed));
-            return index >= 0 ? new(Registered(subject, index + 1)) : throw new RegistryException(40403, "Schema not found");
+            if (index < 0)
+            {
+                throw new RegistryException(40403, "Schema not found");
+            }
+
+            return new(Registered(subject, index + 1));
         }
     }
 
@@ -86,8 +97,15 @@ internal sealed class MemoryRegistry : ISchemaRegistry
 
     private static bool IsSame(ParsedSchema one, ParsedSchema other) => one.Format == other.Format && one.CanonicalText == other.CanonicalText;
 
-    private List<int> IdsOf(string subject) =>
-        _subjects.TryGetValue(subject, out var ids) ? ids : throw new RegistryException(40401, $"Subject '{subject}' not found.");
+    private List<int> IdsOf(string subject)
+    {
+        if (!_subjects.TryGetValue(subject, out var ids))
+        {
+            throw new RegistryException(40401, $"Subject '{subject}' not found.");
+        }
+
+        return ids;
+    }
 
     private RegisteredSchema Registered(string subject, int version) =>
         new(_subjects[subject][version - 1], null, subject, version, _byId[_subjects[subject][version - 1] - 1].Schema);

@@ -17,7 +17,8 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
     {
         var time = new FakeTimeProvider();
         var options = new RestOptions { Time = time };
-        var (asked, released) = (NewSignal(), NewSignal());
+        var asked = NewSignal();
+        var released = NewSignal();
         var transport = new WatchedTransport { Responded = (key, _) => key == ApiKey.Produce ? HoldAsync() : Task.CompletedTask };
         await using var rest = await RestInTest.StartAsync(milena.Broker, options, MilenaClient.Connect(transport, milena.Broker.BootstrapServers));
         var cluster = (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!;

@@ -16,7 +16,8 @@ internal sealed class RestInTest : IAsyncDisposable
 
     private RestInTest(MilenaClient client, RestServer server)
     {
-        (Client, _server) = (client, server);
+        Client = client;
+        _server = server;
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 

@@ -102,6 +102,9 @@ internal static class Spelling
         return (date.Year + (eras * 400), date);
     }
 
-    private static (long Whole, long Left) Split(long number, long unit) =>
-        Math.DivRem(number, unit) is var (whole, left) && left < 0 ? (whole - 1, left + unit) : (whole, left);
+    private static (long Whole, long Left) Split(long number, long unit)
+    {
+        var (whole, left) = Math.DivRem(number, unit);
+        return left < 0 ? (whole - 1, left + unit) : (whole, left);
+    }
 }

@@ -112,7 +112,11 @@ internal sealed partial class Trial(TestNode node, Cell cell)
         }
     }
 
-    private static string Cut(object? tree) => Trees.Json(tree) is var text && text.Length > 150 ? $"{text[..150]}…" : text;
+    private static string Cut(object? tree)
+    {
+        var text = Trees.Json(tree);
+        return text.Length > 150 ? $"{text[..150]}…" : text;
+    }
 
     [GeneratedRegex(@"\bV\b|half a surrogate pair|infinity cannot be written")]
     private static partial Regex Field();

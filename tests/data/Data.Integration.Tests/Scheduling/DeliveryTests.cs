@@ -260,7 +260,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             (record, _, _) =>
             {
                 attempts.Add((record.Offset, record.Key, record.Value, record.Headers.Count));
-                return attempts.Count(attempt => attempt.Offset == record.Offset) == 1 ? throw new IOException("not yet") : Task.CompletedTask;
+                if (attempts.Count(attempt => attempt.Offset == record.Offset) == 1)
+                {
+                    throw new IOException("not yet");
+                }
+
+                return Task.CompletedTask;
             },
             new() { RetryTopics = [new(retries.Target, TimeSpan.FromMilliseconds(200)) { ScheduleTopic = retries.Name }] });
         using var host = builder.Build();

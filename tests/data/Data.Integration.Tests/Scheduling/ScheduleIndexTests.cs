@@ -31,7 +31,8 @@ public sealed class ScheduleIndexTests : IDisposable
         const int Keys = 5000;
         var random = new Random(seed);
         var model = new Dictionary<int, (Schedule Schedule, long RetryMs)>();
-        var (offset, scrubs) = (0L, 0);
+        var offset = 0L;
+        var scrubs = 0;
         for (var round = 0; round < 60; round++)
         {
             // The first round is a load with more long keys than the index keeps in memory.
@@ -55,7 +56,8 @@ public sealed class ScheduleIndexTests : IDisposable
             foreach (var schedule in due.Concat(retries).Where(_ => random.Next(4) == 0))
             {
                 Assert.True(_index.Contains(schedule));
-                var (number, retryMs) = (BinaryPrimitives.ReadInt32LittleEndian(schedule.Key), schedule.DueMs + random.Next(20));
+                var number = BinaryPrimitives.ReadInt32LittleEndian(schedule.Key);
+                var retryMs = schedule.DueMs + random.Next(20);
                 model[number] = (schedule, retryMs);
                 if (random.Next(2) == 0)
                 {

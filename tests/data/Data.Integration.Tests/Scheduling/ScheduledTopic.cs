@@ -63,7 +63,8 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
         }
 
         await using var consumer = Client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
-        var (records, timeout) = (new List<ConsumedRecord<string, string>>(), Wait.Token());
+        var records = new List<ConsumedRecord<string, string>>();
+        var timeout = Wait.Token();
         while (ends.Count > 0)
         {
             var record = await consumer.NextAsync(timeout);

@@ -177,7 +177,8 @@ public sealed class SchedulerModelTests
             for (var step = random.Next(1, 7); step > 0; step--)
             {
                 var transaction = isTransactional ? await producer.BeginTransactionAsync() : null;
-                var (value, isFar) = (random.Next(5) == 0 ? null : $"{key}-{step}", random.Next(4) == 0);
+                var value = random.Next(5) == 0 ? null : $"{key}-{step}";
+                var isFar = random.Next(4) == 0;
                 var due = isFar ? Tomorrow : Now.AddMilliseconds(random.Next(-5, 15));
                 await (value is null
                     ? producer.CancelScheduleAsync(topic.Name, key, text)
@@ -211,7 +212,8 @@ public sealed class SchedulerModelTests
         var delivered = (await topic.ReadAllAsync(topic.Target)).ToLookup(record => record.Key!);
         Assert.All(_changes, entry =>
         {
-            var (changes, records) = (entry.Value, delivered[entry.Key].ToList());
+            var changes = entry.Value;
+            var records = delivered[entry.Key].ToList();
             var indexes = records.ConvertAll(record => changes.FindIndex(change => change.Value == record.Value));
             Assert.True(!indexes.Contains(-1), "An aborted schedule was delivered.");
             Assert.Equal(indexes.Distinct().Order(), indexes);

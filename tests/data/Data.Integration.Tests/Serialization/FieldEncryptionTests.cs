@@ -63,7 +63,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await CheckAsync("json", Alice, registry => registry.Json<Person>(Latest));
         await CheckAsync("protobuf", new Receipt { Text = Alice.Mail }, registry => registry.Protobuf<Receipt>(Latest));
         var serde = _registry.Avro<Person>(Latest);
-        var (first, second) = (await serde.WriteAsync(Alice, "avro"), await serde.WriteAsync(Alice, "avro"));
+        var first = await serde.WriteAsync(Alice, "avro");
+        var second = await serde.WriteAsync(Alice, "avro");
         Assert.Equal(algorithm == "AES256_SIV", first.SequenceEqual(second));
 
         async Task CheckAsync<T>(string topic, T value, Func<SchemaRegistryClient, ISerde<T>> serdeOf)
@@ -121,8 +122,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_person_whose_key_is_deleted_is_forgotten_by_running_readers_and_others_are_not()
     {
         await RegisterAsync("users", PersonSchema, Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
-        var (serde, bob) = (_registry.Avro<Person>(Latest), new Person(2, "bob@example.org"));
-        var (ofAlice, ofBob) = (await serde.WriteAsync(Alice), await serde.WriteAsync(bob));
+        var serde = _registry.Avro<Person>(Latest);
+        var bob = new Person(2, "bob@example.org");
+        var ofAlice = await serde.WriteAsync(Alice);
+        var ofBob = await serde.WriteAsync(bob);
         Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
 
         Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1")).Status);
@@ -273,7 +276,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task An_owner_that_another_rule_encrypts_is_refused_and_gets_no_keys()
     {
-        var (first, second) = (Rule(), Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail")));
+        var first = Rule();
+        var second = Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"));
         (second["name"], second["tags"]) = ("forget", new JsonArray("OWN"));
         var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
         body["metadata"] = JsonNode.Parse("""{"tags":{"**Mail":["PII"],"**Text":["OWN"]}}""");

@@ -51,7 +51,8 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Callers_who_ask_for_one_id_at_the_same_time_share_a_request()
     {
-        var (asked, response) = (new ConcurrentQueue<string>(), new TaskCompletionSource<HttpResponseMessage>());
+        var asked = new ConcurrentQueue<string>();
+        var response = new TaskCompletionSource<HttpResponseMessage>();
         using var handler = new Handler(request =>
         {
             asked.Enqueue(request.RequestUri!.AbsolutePath);
@@ -72,7 +73,8 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task The_newest_version_is_asked_for_again_after_a_while()
     {
-        var (time, id) = (new FakeTimeProvider(), 0);
+        var time = new FakeTimeProvider();
+        var id = 0;
         using var handler = new Handler(_ => Task.FromResult(Json($$"""{"subject":"s","version":1,"id":{{++id}},"schema":"\"int\""}""")));
         using var registry = new SchemaRegistryClient(
             "http://registry", new SchemaRegistryOptions { Handler = handler, Time = time, LatestMaxAge = TimeSpan.FromMinutes(1) });

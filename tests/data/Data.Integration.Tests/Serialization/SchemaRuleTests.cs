@@ -156,10 +156,9 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
     {
         await _server.PutAsync("/config/runs-value", new JsonObject { ["compatibility"] = "NONE" });
         var withId = await _registry.Avro<OldMove>().WriteAsync(new("Alice", 7), "runs");
-        var (serde, part, withGuid) = (
-            (IRecordSerde<OldMove>)_registry.Avro<OldMove>(new() { IdInHeader = true }),
-            new RecordPart("runs", isKey: false),
-            new ArrayBufferWriter<byte>());
+        var serde = (IRecordSerde<OldMove>)_registry.Avro<OldMove>(new() { IdInHeader = true });
+        var part = new RecordPart("runs", isKey: false);
+        var withGuid = new ArrayBufferWriter<byte>();
         await serde.PrepareToWriteAsync(new("Bob", 8), part);
         serde.Write(new("Bob", 8), withGuid, ref part);
         var small = await _registry.Avro<OldMove>().WriteAsync(new("Carol", 1), "runs");

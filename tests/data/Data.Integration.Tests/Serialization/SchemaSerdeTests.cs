@@ -259,7 +259,14 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
 
         public bool IsOpen { get; set; }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            IsOpen ? base.SendAsync(request, cancellationToken) : throw new HttpRequestException("the cable is cut");
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (!IsOpen)
+            {
+                throw new HttpRequestException("the cable is cut");
+            }
+
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }

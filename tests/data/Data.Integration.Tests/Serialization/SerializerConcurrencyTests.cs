@@ -31,7 +31,8 @@ public sealed class SerializerConcurrencyTests
     [Fact]
     public async Task A_schema_is_registered_once_for_all_records_that_wait_for_it()
     {
-        var (asked, gate) = (new ConcurrentQueue<string>(), new TaskCompletionSource());
+        var asked = new ConcurrentQueue<string>();
+        var gate = new TaskCompletionSource();
         using var handler = new Handler(async (request, cancellation) =>
         {
             asked.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");

@@ -114,7 +114,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     [Fact]
     public async Task Avro_writes_a_value_whose_constructor_makes_equal_objects_again()
     {
-        var (serde, route) = (_registry.Avro<Route>(), new Route("a b"));
+        var serde = _registry.Avro<Route>();
+        var route = new Route("a b");
         Assert.Equal("b", (await serde.ReadAsync(await serde.WriteAsync(route))).Stops[1].Name);
 
         route.Stops[1].Name = "c";

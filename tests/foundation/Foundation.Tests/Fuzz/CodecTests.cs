@@ -38,7 +38,8 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
         {
             var sample = Sample.Of(codec.Spec, version, random);
             var bytes = Damage.Apply(sample.Bytes, sample.Lengths, random);
-            var (isRead, message) = (false, (IMessage?)null);
+            var isRead = false;
+            IMessage? message = null;
             var bound = AllocatedAtLeast + ((long)AllocatedPerByte * bytes.Length);
             var allocated = Allocation.Of(() => isRead = codec.TryRead(bytes, version, out message), bound);
             worst = Math.Max(worst, (double)(allocated - AllocatedAtLeast) / Math.Max(bytes.Length, 1));
@@ -87,8 +88,15 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
     private static void AssertReadsAgain(Codec codec, short version, byte[] written) =>
         AssertSameBytes(written, Codec.Write(Read(codec, version, written), version));
 
-    private static IMessage Read(Codec codec, short version, byte[] bytes) =>
-        codec.TryRead(bytes, version, out var message) ? message! : throw new InvalidDataException($"refused {Convert.ToHexString(bytes)}");
+    private static IMessage Read(Codec codec, short version, byte[] bytes)
+    {
+        if (!codec.TryRead(bytes, version, out var message))
+        {
+            throw new InvalidDataException($"refused {Convert.ToHexString(bytes)}");
+        }
+
+        return message!;
+    }
 
     /// <summary>Formats the bytes only if they differ: this runs for every case.</summary>
     private static void AssertSameBytes(byte[] expected, byte[] actual)

@@ -32,7 +32,9 @@ internal sealed class Sample
 
     private Sample(MessageSpec message, short version, Random random, FieldSpec? dense = null)
     {
-        (_random, _version, _dense) = (random, version, dense);
+        _random = random;
+        _version = version;
+        _dense = dense;
         _denseStringBytes = random.Next(2);
         _flexible = Has(message.Flexible);
         _structs = message.Structs.ToDictionary(Specs.StructName);
@@ -95,7 +97,8 @@ internal sealed class Sample
 
     private void WriteSized(Action write)
     {
-        var (start, marks) = (_bytes.Count, Lengths.Count);
+        var start = _bytes.Count;
+        var marks = Lengths.Count;
         write();
         var data = _bytes[start..];
         _bytes.RemoveRange(start, data.Count);

@@ -47,7 +47,8 @@ public sealed class DurationMetricTests
     [Fact]
     public void Two_readings_add_up_and_durations_of_zero_stay_zero()
     {
-        var (none, some) = (new Durations(_time), new Durations(_time));
+        var none = new Durations(_time);
+        var some = new Durations(_time);
         none.Add(TimeSpan.Zero);
         some.Add(TimeSpan.FromMilliseconds(4));
         var both = none.Read().With(some.Read());

@@ -65,7 +65,12 @@ public sealed class ServiceThreadsTests
         Task FailOnce()
         {
             runs.Add(IsOnServiceThread);
-            return runs.Count == 1 ? throw new IOException() : Task.CompletedTask;
+            if (runs.Count == 1)
+            {
+                throw new IOException();
+            }
+
+            return Task.CompletedTask;
         }
     }
 

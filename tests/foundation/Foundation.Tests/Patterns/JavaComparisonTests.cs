@@ -34,7 +34,8 @@ public sealed class JavaComparisonTests
     [InlineData(RegexDialect.Re2, 2, 100)]
     public async Task Regular_expressions(RegexDialect dialect, int seed, int count)
     {
-        var (random, isJava) = (new Random(seed), dialect == RegexDialect.Java);
+        var random = new Random(seed);
+        var isJava = dialect == RegexDialect.Java;
         string[] atoms = [.. Atoms, .. isJava ? JavaAtoms : Re2Atoms];
         string[] places = ["", "", "", "", "", "^", "$", "(?m:^)", "(?m:$)", .. isJava ? (string[])[@"\Z"] : [@"\b", @"\B"]];
         var cases = new List<(string, string, string)>();

@@ -18,7 +18,12 @@ internal static class Specs
     public static IReadOnlyList<MessageSpec> Read(string file)
     {
         var (messages, errors) = SpecParser.Parse(File.ReadAllText(Path.Combine(Folder, file)));
-        return errors.Count == 0 ? messages : throw new InvalidDataException($"{file}({errors[0].Line}): {errors[0].Message}");
+        if (errors.Count != 0)
+        {
+            throw new InvalidDataException($"{file}({errors[0].Line}): {errors[0].Message}");
+        }
+
+        return messages;
     }
 
     public static string StructName(FieldSpec definition) => definition.Type == "struct" ? definition.Name : definition.Type;

@@ -26,7 +26,8 @@ public class AclScaleTests(ITestOutputHelper output)
         var began = Stopwatch.GetTimestamp();
         Assert.True(authorizer.IsAllowed(requests[0].User, "10.0.0.1", Operation.Read, requests[0].Topic));
         output.WriteLine($"{what}: compiled in {Stopwatch.GetElapsedTime(began).TotalMilliseconds:F1} ms");
-        var (allowed, best) = (0, double.MaxValue);
+        var allowed = 0;
+        var best = double.MaxValue;
         for (var round = 0; round < 5; round++)
         {
             began = Stopwatch.GetTimestamp();

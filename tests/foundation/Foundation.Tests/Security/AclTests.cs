@@ -93,11 +93,10 @@ public class AclTests
             var authorizer = Authorizer(rules, allowWithoutRule: withoutRule);
             for (var request = 0; request < 50; request++)
             {
-                var (principal, host, operation, resource) = (
-                    Principal.Parse(RandomPrincipal(random)),
-                    $"h{random.Next(2)}",
-                    (Operation)random.Next(3, 13),
-                    new Resource((ResourceType)random.Next(2, 4), RandomName(random)));
+                var principal = Principal.Parse(RandomPrincipal(random));
+                var host = $"h{random.Next(2)}";
+                var operation = (Operation)random.Next(3, 13);
+                var resource = new Resource((ResourceType)random.Next(2, 4), RandomName(random));
                 Assert.Equal(
                     Judge(rules, principal, host, operation, resource, withoutRule), authorizer.IsAllowed(principal, host, operation, resource));
             }
@@ -175,9 +174,15 @@ public class AclTests
         return new RuleAuthorizer(() => byId, superUsers ?? [], allowWithoutRule);
     }
 
-    private static AccessRule Rule(string text) => text.Split(' ') is [var permission, var principal, var operation, var pattern, var name]
-        ? new(
+    private static AccessRule Rule(string text)
+    {
+        if (text.Split(' ') is not [var permission, var principal, var operation, var pattern, var name])
+        {
+            throw new ArgumentException($"'{text}' is no rule.");
+        }
+
+        return new(
             ResourceType.Topic, name, Enum.Parse<RulePattern>(pattern), principal, "*", Enum.Parse<Operation>(operation),
-            Enum.Parse<RulePermission>(permission, ignoreCase: true))
-        : throw new ArgumentException($"'{text}' is no rule.");
+            Enum.Parse<RulePermission>(permission, ignoreCase: true));
+    }
 }

@@ -20,7 +20,8 @@ public sealed class PasswordCacheTests : IPasswords
         Assert.Equal((true, true, 1), (await IsRight("alice", "secret"), await IsRight("alice", "secret"), _judged));
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal((true, 2), (await IsRight("alice", "secret"), _judged));
-        (_right, _credential) = ("another", new object());
+        _right = "another";
+        _credential = new object();
         Assert.Equal((false, true, 4), (await IsRight("alice", "secret"), await IsRight("alice", "another"), _judged));
     }
 

@@ -37,7 +37,8 @@ public class ScramLoginTests
     public async Task An_unknown_user_cannot_be_distinguished_from_a_wrong_password()
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret", 8192));
-        var (known, unknown) = (await Challenge("alice"), await Challenge("bob"));
+        var known = await Challenge("alice");
+        var unknown = await Challenge("bob");
         Assert.Equal(known.Length, unknown.Length);
         Assert.EndsWith(",i=8192", unknown);
         Assert.Equal(SaltOf(unknown), SaltOf(await Challenge("bob")));

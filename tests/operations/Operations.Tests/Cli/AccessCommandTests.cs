@@ -22,7 +22,8 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     [Fact]
     public async Task A_password_comes_from_a_file_where_there_is_no_terminal()
     {
-        var (user, file) = (NewName("bob"), Path.GetTempFileName());
+        var user = NewName("bob");
+        var file = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(file, "secret\n");

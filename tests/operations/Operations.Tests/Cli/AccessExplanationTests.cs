@@ -39,7 +39,8 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     {
         var random = new Random(43);
         await using var client = await NewUserAsync("rita");
-        var (allowed, rejected) = (0, 0);
+        var allowed = 0;
+        var rejected = 0;
         for (var round = 0; round < 60; round++)
         {
             var rules = Enumerable.Range(0, random.Next(1, 9)).Select(_ => RandomRule()).Distinct().ToList();

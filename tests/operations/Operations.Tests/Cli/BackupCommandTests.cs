@@ -127,7 +127,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     [Fact]
     public async Task A_group_with_members_is_named_and_not_counted()
     {
-        var (topic, group) = (NewName("read"), NewName("readers"));
+        var topic = NewName("read");
+        var group = NewName("readers");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await Client.SendAsync(topic, "key", "value");
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new(topic, 0)] = new(1, "") };

@@ -27,7 +27,8 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     {
         using var bucket = await _server.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
-        var (topic, address) = (NewName("large"), $"s3://{bucket.Name}/some/where");
+        var topic = NewName("large");
+        var address = $"s3://{bucket.Name}/some/where";
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         // More than a part of an object, however well it is packed.
         var value = new byte[900_000];
@@ -56,7 +57,8 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     {
         using var bucket = await _server.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
-        var (topic, address) = (NewName("orders"), $"s3://{bucket.Name}");
+        var topic = NewName("orders");
+        var address = $"s3://{bucket.Name}";
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await Client.SendAsync(topic, "key", "first");
         (await BackUpAsync(topic, address, store.Url)).Succeeded();
@@ -106,7 +108,9 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     public async Task A_backup_at_Google_is_restored()
     {
         await using var google = await TestService.StartAsync(new GcsMock().RespondAsync);
-        var (topic, address, key) = (NewName("orders"), $"gs://{GcsMock.Bucket}/shop", Path.GetTempFileName());
+        var topic = NewName("orders");
+        var address = $"gs://{GcsMock.Bucket}/shop";
+        var key = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(key, GcsMock.KeyJson);

@@ -47,7 +47,8 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     [Fact]
     public async Task The_lag_of_a_group_that_has_committed_nothing_is_unknown()
     {
-        var (topic, group) = (NewName("orders"), NewName("stuck"));
+        var topic = NewName("orders");
+        var group = NewName("stuck");
         await Client.SendAsync(topic, "key", "value");
         var timeout = Wait.Token();
         await using var consumer = Client.CreateConsumer<string, string>([topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
@@ -64,7 +65,8 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     [Fact]
     public async Task A_share_group_is_seen_and_moved_as_others_are()
     {
-        var (topic, group) = (NewName("jobs"), NewName("workers"));
+        var topic = NewName("jobs");
+        var group = NewName("workers");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await Client.Admin.AlterConfigAsync(ConfigResource.Group(group), "share.auto.offset.reset", "earliest");
         for (var i = 0; i < 3; i++)
@@ -95,7 +97,8 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
 
     private async Task<(string Topic, string Group)> ReadAsync(int records, int read)
     {
-        var (topic, group) = (NewName("orders"), NewName("billing"));
+        var topic = NewName("orders");
+        var group = NewName("billing");
         for (var i = 0; i < records; i++)
         {
             await Client.SendAsync(topic, "key", $"{i}");

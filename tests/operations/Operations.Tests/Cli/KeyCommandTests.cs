@@ -107,7 +107,8 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("config set topic T milena.key.index=false")]
     public async Task Turning_the_index_off_needs_a_confirmation_where_it_is_final(string command)
     {
-        var (final, single) = (await CreateAsync(), NewName("keys"));
+        var final = await CreateAsync();
+        var single = NewName("keys");
         (await RunAsync("topic", "create", single, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
         (await RunAsync(For(single))).Succeeded();
 

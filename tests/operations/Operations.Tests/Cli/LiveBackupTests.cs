@@ -49,7 +49,8 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData(true)]
     public async Task A_topic_that_is_deleted_meanwhile_does_not_hold_the_others_up(bool isReplaced)
     {
-        var (first, second) = (NewName("a"), NewName("b"));
+        var first = NewName("a");
+        var second = NewName("b");
         foreach (var topic in new[] { first, second })
         {
             await Client.Admin.CreateTopicAsync(topic, partitions: 1);

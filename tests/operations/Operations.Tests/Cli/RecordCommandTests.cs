@@ -170,7 +170,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     [Fact]
     public async Task A_registry_is_found_and_logged_in_to_as_the_settings_say()
     {
-        var (topic, config) = (NewName("secured"), Path.GetTempFileName());
+        var topic = NewName("secured");
+        var config = Path.GetTempFileName();
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

@@ -32,7 +32,8 @@ public sealed class SecureCommandTests : IDisposable
     public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(string other, string reason)
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
-        var (first, second) = (await ReadAsync("node-1.pem"), await ReadAsync("node-2.pem"));
+        var first = await ReadAsync("node-1.pem");
+        var second = await ReadAsync("node-2.pem");
         File.Copy(Path.Combine(_folder, other), Path.Combine(_folder, "node-2.pem"), overwrite: true);
         var error = await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
         Assert.Contains("node-2.pem", error.Message, StringComparison.Ordinal);

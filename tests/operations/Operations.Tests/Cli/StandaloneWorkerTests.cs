@@ -20,7 +20,8 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
     [Fact]
     public async Task A_worker_runs_the_connectors_of_its_files_and_continues_after_a_restart_without_topics_of_its_own()
     {
-        var (input, output) = (Write("in.txt", "1\n22\n"), Write("out.txt", ""));
+        var input = Write("in.txt", "1\n22\n");
+        var output = Write("out.txt", "");
         string[] files =
         [
             WriteWorker(),

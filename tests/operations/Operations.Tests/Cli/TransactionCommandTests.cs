@@ -49,7 +49,8 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
     [Fact]
     public async Task An_open_transaction_is_seen_and_ended()
     {
-        var (topic, id) = (NewName("paid"), NewName("shop"));
+        var topic = NewName("paid");
+        var id = NewName("shop");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = id, TransactionTimeout = TimeSpan.FromMinutes(10) });
         var transaction = await producer.BeginTransactionAsync();

@@ -47,7 +47,8 @@ public sealed class UsageErrorTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var (server, settings) = ($"127.0.0.1:{((IPEndPoint)silent.LocalEndpoint).Port}", Path.GetTempFileName());
+        var server = $"127.0.0.1:{((IPEndPoint)silent.LocalEndpoint).Port}";
+        var settings = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(settings, "request.timeout.ms=500");

@@ -127,7 +127,8 @@ public sealed class AlertTests
     [Fact]
     public async Task Are_not_current_while_a_look_is_under_way_and_all_that_ask_share_it()
     {
-        var (response, looks) = (new TaskCompletionSource<Facts>(), 0);
+        var response = new TaskCompletionSource<Facts>();
+        var looks = 0;
         await using var watch = new ClusterMonitor(
             _ => ++looks == 1 ? response.Task : throw new IOException("silence"), _tracker, TimeSpan.FromHours(1), new FakeTimeProvider());
         Assert.False((await watch.GetHealthAsync(TimeSpan.Zero)).IsCurrent);

@@ -139,7 +139,8 @@ public sealed class CheckTests
             "t.",
             Topics(Topic(settings: ("unclean.leader.election.enable", "true"))),
             Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
-        var (creates, rules) = (("auto.create.topics.enable", "true"), ("authorizer.class.name", "Standard"));
+        var creates = ("auto.create.topics.enable", "true");
+        var rules = ("authorizer.class.name", "Standard");
         Finds<AutomaticTopics>(Danger.Notice, "has ACLs", Brokers(With(creates, rules)), Brokers(With(creates)));
     }
 

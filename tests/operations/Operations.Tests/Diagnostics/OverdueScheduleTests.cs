@@ -75,7 +75,8 @@ public sealed class OverdueScheduleTests
         var model = new Dictionary<string, (long DueMs, int Partition, long Offset)>();
         for (var step = 0; step < 150; step++)
         {
-            var (key, dueMs) = (random.Next(50).ToString(CultureInfo.InvariantCulture), 1_700_000_000_000 + random.Next(20));
+            var key = random.Next(50).ToString(CultureInfo.InvariantCulture);
+            var dueMs = 1_700_000_000_000 + random.Next(20);
             if (random.Next(3) == 0)
             {
                 await client.CancelScheduleAsync("later", key);

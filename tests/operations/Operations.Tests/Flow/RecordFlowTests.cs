@@ -117,7 +117,8 @@ public sealed class RecordFlowTests
     [Fact]
     public void Fold_sources_and_sinks_apart()
     {
-        var (topic, source) = (new FlowBox(FlowKind.Topic, "orders"), new FlowBox(FlowKind.Connector, "pg-in"));
+        var topic = new FlowBox(FlowKind.Topic, "orders");
+        var source = new FlowBox(FlowKind.Connector, "pg-in");
         var sinks = Enumerable.Range(0, 3).Select(number => new FlowBox(FlowKind.Connector, $"pg-{number}")).ToList();
         var map = new FlowMap([topic, source, .. sinks], [new(source.Id, topic.Id), .. sinks.Select(sink => new FlowLine(topic.Id, sink.Id))]);
         Assert.Equal(

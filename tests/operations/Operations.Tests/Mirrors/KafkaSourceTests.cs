@@ -22,7 +22,8 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
             "log.cleaner.backoff.ms=200");
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
-        var (there, here) = (new WireLog(servers, Topic), new WireLog(clusters.Own.BootstrapServers, Topic));
+        var there = new WireLog(servers, Topic);
+        var here = new WireLog(clusters.Own.BootstrapServers, Topic);
         var time = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await source.Admin.CreateTopicAsync(Topic, 1);
         foreach (var codec in Enum.GetValues<CompressionCodec>())

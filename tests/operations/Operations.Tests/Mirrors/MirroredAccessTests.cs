@@ -21,8 +21,11 @@ public sealed class MirroredAccessTests
     {
         await using var sourceBroker = await StartAsync("source-secret", "orders");
         await using var ownBroker = await StartAsync("own-secret", "private");
-        var (source, own) = (sourceBroker.Client.Admin, ownBroker.Client.Admin);
-        var (both, revoked, added) = (Reads with { Principal = "User:bob" }, Reads with { Principal = "User:eve" }, Reads with { Host = "10.0.0.7" });
+        var source = sourceBroker.Client.Admin;
+        var own = ownBroker.Client.Admin;
+        var both = Reads with { Principal = "User:bob" };
+        var revoked = Reads with { Principal = "User:eve" };
+        var added = Reads with { Host = "10.0.0.7" };
         AclRule[] held = [Reads with { ResourceName = "private" }, new(AclResourceType.Cluster, Cluster, "User:ann", AclOperation.Alter)];
         (await own.CreateAclsAsync([both])).ThrowIfFailed();
         (await source.CreateAclsAsync([Reads, both, revoked, .. held])).ThrowIfFailed();

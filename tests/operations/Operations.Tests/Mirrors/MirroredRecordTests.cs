@@ -127,7 +127,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     {
         await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
         var (there, _) = await CreateAsync("purged");
-        var (admin, here) = (own.Client.Admin, new WireLog(own.BootstrapServers, "purged"));
+        var admin = own.Client.Admin;
+        var here = new WireLog(own.BootstrapServers, "purged");
         await using var producer = CreateProducer("purged");
         await using var open = await BeginAsync(producer, "purged");
         await admin.StartMirrorAsync("purged", TwoClusters.SettingsOf(clusters.Source, "purged"));
@@ -220,7 +221,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task Gaps_of_compaction_are_copied_and_a_missed_tombstone_stops_the_partition()
     {
         var source = clusters.Source;
-        var (kept, lost) = (new WireLog(source.BootstrapServers, "keys-kept"), new WireLog(source.BootstrapServers, "keys-lost"));
+        var kept = new WireLog(source.BootstrapServers, "keys-kept");
+        var lost = new WireLog(source.BootstrapServers, "keys-lost");
         foreach (var (topic, log) in new[] { ("keys-kept", kept), ("keys-lost", lost) })
         {
             await source.Client.Admin.CreateTopicAsync(topic, 1, configs: Settings(
@@ -290,7 +292,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         const long Producer = 5;
         await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
         var (there, _) = await CreateAsync("led");
-        var (admin, here) = (own.Client.Admin, new WireLog(own.BootstrapServers, "led"));
+        var admin = own.Client.Admin;
+        var here = new WireLog(own.BootstrapServers, "led");
         there.Append(Batches.Plain(records: 10, timestampMs: Now));
         there.Append(Batches.Plain(records: 10, timestampMs: Now));
         await Source.DeleteRecordsAsync(new TopicPartition("led", 0), 15);

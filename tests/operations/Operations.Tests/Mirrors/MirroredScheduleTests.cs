@@ -88,7 +88,8 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     /// <summary>Leaves a paused schedule topic at the source with a delivered, a cancelled, a due and a waiting schedule.</summary>
     private async Task FillAsync(string target)
     {
-        var (topic, now) = ($"{target}-later", DateTimeOffset.UtcNow);
+        var topic = $"{target}-later";
+        var now = DateTimeOffset.UtcNow;
         await Source.Admin.CreateTopicAsync(target, 1);
         await Source.Admin.CreateTopicAsync(
             topic, 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = target });

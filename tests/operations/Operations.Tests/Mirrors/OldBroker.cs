@@ -56,13 +56,16 @@ internal sealed class OldBroker : IDisposable
         var moved = Volatile.Read(ref _moved).Task;
         var target = _target;
         await broker.ConnectAsync(target, _closed.Token);
-        var (near, far) = (client.GetStream(), broker.GetStream());
+        var near = client.GetStream();
+        var far = broker.GetStream();
         await Task.WhenAny(near.CopyToAsync(far, _closed.Token), RespondAsync(far, near, target), moved);
     }
 
     private async Task RespondAsync(Stream from, Stream to, IPEndPoint target)
     {
-        var (size, theirs, ours) = (new byte[sizeof(int)], Advertised(target), Advertised((IPEndPoint)_listener.LocalEndpoint));
+        var size = new byte[sizeof(int)];
+        var theirs = Advertised(target);
+        var ours = Advertised((IPEndPoint)_listener.LocalEndpoint);
         for (var isFirst = true; ; isFirst = false)
         {
             await from.ReadExactlyAsync(size, _closed.Token);

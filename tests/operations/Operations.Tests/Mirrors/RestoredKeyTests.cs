@@ -51,7 +51,9 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     [MemberData(nameof(Seeds))]
     public async Task Versions_and_group_offsets_survive_compaction_deletions_and_aborted_transactions(int seed, string policy)
     {
-        var (topic, random, isCompacted) = ($"gaps-restored-{seed}", new Random(seed), policy != "delete");
+        var topic = $"gaps-restored-{seed}";
+        var random = new Random(seed);
+        var isCompacted = policy != "delete";
         var settings = Indexed(
             ("cleanup.policy", isCompacted ? "compact,delete" : policy), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"));
         await Source.Admin.CreateTopicAsync(topic, Partitions, configs: settings);

@@ -46,7 +46,8 @@ public sealed class DecodingTests
     [Fact]
     public void Damaged_CBOR_is_refused_or_shown_as_valid_JSON()
     {
-        var (random, whole) = (new Random(7), Convert.FromHexString("bf61619f3903e7f9c400c17f6161ff5f4101fff6f7ff01a120fb3ff8000000000000ff"));
+        var random = new Random(7);
+        var whole = Convert.FromHexString("bf61619f3903e7f9c400c17f6161ff5f4101fff6f7ff01a120fb3ff8000000000000ff");
         for (var round = 0; round < 5000; round++)
         {
             var bytes = whole[..random.Next(whole.Length - 3, whole.Length + 1)];

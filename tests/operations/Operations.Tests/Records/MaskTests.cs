@@ -126,7 +126,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     public async Task No_way_of_a_reader_shows_a_masked_value_or_finds_by_it()
     {
         await Client.Admin.CreateTopicAsync("people", partitions: 1);
-        var (reader, query) = (new TopicReader(Client, null, new MaskRules([], ["people:email", "people:key"])), new RecordQuery("people"));
+        var reader = new TopicReader(Client, null, new MaskRules([], ["people:email", "people:key"]));
+        var query = new RecordQuery("people");
         await using var tail = await reader.FollowAsync(query);
         await Client.SendAsync("people", "secret", """{"email":"secret","n":1}""");
         await Client.SendAsync("people", "secret", """{"email":"secret","n":1}""");

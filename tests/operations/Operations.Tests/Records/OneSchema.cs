@@ -7,13 +7,27 @@ internal sealed class OneSchema(SchemaFormat format, string text) : ISchemaRegis
 {
     public RegisteredSchema Schema { get; } = new(7, null, "topic-value", 1, ParsedSchema.Parse(format, text));
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        id == Schema.Id ? new(Schema) : throw new RegistryException(40403, $"Schema {id} not found");
+    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
+    {
+        if (id != Schema.Id)
+        {
+            throw new RegistryException(40403, $"Schema {id} not found");
+        }
+
+        return new(Schema);
+    }
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw new NotSupportedException();
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        subject == Schema.Subject ? new(Schema) : throw new RegistryException(40401, $"Subject '{subject}' not found.");
+    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default)
+    {
+        if (subject != Schema.Subject)
+        {
+            throw new RegistryException(40401, $"Subject '{subject}' not found.");
+        }
+
+        return new(Schema);
+    }
 
     public ValueTask<RegisteredSchema> FindAsync(
         string subject,

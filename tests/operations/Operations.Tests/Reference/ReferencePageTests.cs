@@ -49,7 +49,8 @@ public sealed class ReferencePageTests
             File.WriteAllText(path, page.ToString());
         }
 
-        var (stored, generated) = (File.ReadAllText(path).Split('\n'), page.ToString().Split('\n'));
+        var stored = File.ReadAllText(path).Split('\n');
+        var generated = page.ToString().Split('\n');
         var changes = stored.Except(generated).Select(line => $"- {line}").Concat(generated.Except(stored).Select(line => $"+ {line}"));
         Assert.True(
             stored.SequenceEqual(generated),

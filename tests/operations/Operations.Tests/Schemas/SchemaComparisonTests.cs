@@ -66,7 +66,8 @@ public sealed class SchemaComparisonTests
     [InlineData("", "a", "|a")]
     public void Lines_that_both_texts_have_stand_side_by_side(string old, string now, string expected)
     {
-        var (left, right) = (old.Split(' ', StringSplitOptions.RemoveEmptyEntries), now.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        var left = old.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var right = now.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(
             expected,
             string.Join(

@@ -34,7 +34,8 @@ internal sealed class BrokenServers : IDisposable
     private static async Task RejectAsync(TcpClient client)
     {
         using var connection = client;
-        var (stream, request) = (client.GetStream(), new byte[4096]);
+        var stream = client.GetStream();
+        var request = new byte[4096];
         while (await stream.ReadAsync(request) == LengthOfTlsRequest)
         {
             await stream.WriteAsync("N"u8.ToArray());

@@ -16,7 +16,11 @@ public sealed class ClosedNode : IAsyncDisposable
     private readonly ServiceNode _node;
     private readonly DirectoryInfo _files;
 
-    private ClosedNode(ServiceNode node, DirectoryInfo files) => (_node, _files) = (node, files);
+    private ClosedNode(ServiceNode node, DirectoryInfo files)
+    {
+        _node = node;
+        _files = files;
+    }
 
     public Uri Console => _node.Console;
 

@@ -195,7 +195,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 // The doctor adds what it thinks of the machine and of the setup.
                 var doctor = Lines(await DoctorAsync())
                     .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
-                var (alerts, overview) = (await PageAsync(page, "alerts"), await PageAsync(page, ""));
+                var alerts = await PageAsync(page, "alerts");
+                var overview = await PageAsync(page, "");
                 return Agrees("connect status", status.Where(line => line.Contains(": ")), result.Where(text => text.Contains("The connector")))
                     && Agrees("doctor", doctor, result)
                     && Agrees("alerts", alerts, result)

@@ -139,7 +139,8 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     /// <summary>Runs the transform in the process of this very node.</summary>
     private Task PreviewAsync(Member member, string expected)
     {
-        var (last, settings) = ("", SettingsOfSource());
+        var last = "";
+        var settings = SettingsOfSource();
         return Wait.UntilAsync(
             async () =>
             {

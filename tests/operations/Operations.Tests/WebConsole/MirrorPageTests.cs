@@ -24,7 +24,8 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await console.Client.Admin.CreateTopicAsync("mirrored", 1);
         await console.Client.SendAsync("mirrored", "key", "from the source");
         await using var node = await ServiceNode.StartAsync([ConsoleModule.Port], "milena.alerts.interval-ms=500");
-        var (client, address) = (node.Client, node.Console);
+        var client = node.Client;
+        var address = node.Console;
         await client.Admin.StartMirrorAsync(
             "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
         using var http = new HttpClient { BaseAddress = node.Health };

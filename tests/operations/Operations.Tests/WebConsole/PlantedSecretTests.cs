@@ -42,7 +42,8 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     {
         _service = await MockHttpServer.StartAsync(context =>
         {
-            var (request, headers) = (context.Request, context.Request.Headers);
+            var request = context.Request;
+            var headers = context.Request.Headers;
             context.Response.StatusCode = request.Path == "/busy" ? 503 : 400;
             return context.Response.WriteAsync($"{Quote} {request.Query["api_key"]} {headers.Authorization} {headers["X-Shop"]} {headers["X-Pin"]}");
         });

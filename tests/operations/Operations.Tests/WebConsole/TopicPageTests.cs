@@ -72,7 +72,8 @@ public sealed class TopicPageTests(ConsoleFixture console)
     [SkippableFact]
     public async Task A_note_is_found_in_the_list_and_is_hidden_from_plain_clients()
     {
-        var (admin, topic) = (console.Client.Admin, ConfigResource.Topic("noted"));
+        var admin = console.Client.Admin;
+        var topic = ConfigResource.Topic("noted");
         await admin.CreateTopicAsync(topic.Name);
         var page = await console.OpenAsync("topics/noted");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add a note" }).ClickAsync();

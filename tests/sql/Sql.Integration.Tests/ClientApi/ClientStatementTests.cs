@@ -13,7 +13,11 @@ public sealed class ClientStatementTests
 
     public static TheoryData<SqlStatement, string> Values()
     {
-        var (text, none, topic, stream, ids) = ("it's; --", (string?)null, "o'clock", "My`s", new[] { 1, 2 });
+        var text = "it's; --";
+        string? none = null;
+        var topic = "o'clock";
+        var stream = "My`s";
+        var ids = new[] { 1, 2 };
         return new()
         {
             { "SELECT 1", "SELECT 1;" },

@@ -81,7 +81,8 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [Fact]
     public async Task Connectors_copy_more_than_the_budget_holds_and_release_their_memory()
     {
-        var (input, output) = (Path.Combine(node.Folder, "in.txt"), Path.Combine(node.Folder, "out.txt"));
+        var input = Path.Combine(node.Folder, "in.txt");
+        var output = Path.Combine(node.Folder, "out.txt");
         await File.WriteAllLinesAsync(input, Enumerable.Range(0, 4000).Select(number => $"{number,5000}"));
         foreach (var (type, topicKey, file) in new[] { ("FileStreamSource", "topic", input), ("FileStreamSink", "topics", output) })
         {

@@ -31,12 +31,16 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     [MemberData(nameof(Seeds))]
     public async Task Pruning_and_several_readers_change_no_result(int seed)
     {
-        var (random, topic) = (new Random(seed), $"pruned-{seed}");
+        var random = new Random(seed);
+        var topic = $"pruned-{seed}";
         var times = await FillAsync(topic, random);
-        var (engine, other) = (EngineOn(topic), EngineOn(topic));
+        var engine = EngineOn(topic);
+        var other = EngineOn(topic);
         await using var reader = new PullQueryReader(broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
-        var (pruned, whole, hasRows) = (new Counted(reader), new Replayed(single), 0);
+        var pruned = new Counted(reader);
+        var whole = new Replayed(single);
+        var hasRows = 0;
         for (var round = 0; round < 80; round++)
         {
             var source = random.GetItems(["s", "s", "s", "timed", "t"], 1)[0];
@@ -100,7 +104,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     public async Task Blocks_that_a_query_has_found_without_matching_values_are_skipped_until_the_topic_is_made_again()
     {
         const string topic = "summarized";
-        var (client, engine) = (broker.Client, EngineOn(topic));
+        var client = broker.Client;
+        var engine = EngineOn(topic);
         await using var reader = new PullQueryReader(client) { BlockLength = 10 };
         await WriteAsync(number => number);
 
@@ -222,7 +227,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         await client.Admin.CreateTopicAsync(
             topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1", ["index.interval.bytes"] = "100" });
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
-        var (times, sent) = (new List<long>(), new List<Task>());
+        var times = new List<long>();
+        var sent = new List<Task>();
         for (var batch = 0; batch < 6; batch++)
         {
             await using var transaction = await producer.BeginTransactionAsync();

@@ -60,7 +60,9 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     [MemberData(nameof(Cases))]
     public async Task The_index_changes_no_result(string name, int seed)
     {
-        var (kind, random, topic) = (Kinds[name], new Random(seed), $"lookup-{name}-{seed}");
+        var kind = Kinds[name];
+        var random = new Random(seed);
+        var topic = $"lookup-{name}-{seed}";
         var engine = EngineOn(topic, kind);
         await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: Indexed);
         await using var reader = new PullQueryReader(broker.Client) { BlockLength = 8 };
@@ -105,10 +107,13 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         async Task CompareAsync(bool usesIndex, int rounds, string[]? sources = null)
         {
             await using var scanning = new PullQueryReader(broker.Client);
-            var (whole, observed, withRows) = (new Scanned(scanning), new Observed(reader), 0);
+            var whole = new Scanned(scanning);
+            var observed = new Observed(reader);
+            var withRows = 0;
             for (var round = 0; round < rounds; round++)
             {
-                var (isPostgres, source) = (random.Next(2) == 0, random.GetItems(sources ?? ["s", "t"], 1)[0]);
+                var isPostgres = random.Next(2) == 0;
+                var source = random.GetItems(sources ?? ["s", "t"], 1)[0];
                 var where = Condition(random, kind) + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
 
                 // No condition is handed down into a subquery.

@@ -13,7 +13,8 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
     [InlineData("all", "RESUME ALL;")]
     public async Task A_copied_query_computes_its_state_in_a_group_that_no_other_cluster_has_and_keeps_it(string name, string resume)
     {
-        var (service, sourceService) = ($"{name}_", $"{name}-source_");
+        var service = $"{name}_";
+        var sourceService = $"{name}-source_";
         await CreateOrdersAsync(name, $"{service}query_CTAS_TOTALS_1", $"{service}query_CTAS_TOTALS_1_anew");
         await broker.Client.Admin.CreateTopicAsync($"{name}-totals", partitions: 1);
         await broker.Client.Admin.CreateTopicAsync($"_confluent-ksql-{sourceService}_command_topic", partitions: 1);

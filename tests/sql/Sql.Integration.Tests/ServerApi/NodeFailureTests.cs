@@ -147,7 +147,8 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     [Fact]
     public async Task A_slow_node_does_not_move_a_query_back_to_where_it_began()
     {
-        var (arrived, released) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var released = new TaskCompletionSource();
         // The node hears late what the group has committed, if it asks before it is a member.
         var transport = new WatchedTransport
         {

@@ -24,7 +24,9 @@ internal sealed partial class SqlInTest : IAsyncDisposable
 
     private SqlInTest(BrokerFixture broker, MilenaClient client, SqlServer server)
     {
-        (_broker, Client, _server) = (broker, client, server);
+        _broker = broker;
+        Client = client;
+        _server = server;
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 

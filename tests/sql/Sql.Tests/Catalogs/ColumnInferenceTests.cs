@@ -40,7 +40,8 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void A_value_that_does_not_fit_fails_only_queries_that_need_it_and_widens_its_column()
     {
-        var (source, late) = (Learn(Json("""{"n": 1, "s": "a"}""")), Json("""{"n": 1.5, "s": "b"}""") with { Partition = 2, Offset = 7 });
+        var source = Learn(Json("""{"n": 1, "s": "a"}"""));
+        var late = Json("""{"n": 1.5, "s": "b"}""") with { Partition = 2, Offset = 7 };
         Assert.Equal("b", Read(source, late, "s"));
         var error = Assert.Throws<SqlException>(() => Read(source, late, "n"));
         Assert.Equal("42804", error.State);
@@ -150,7 +151,8 @@ public sealed class ColumnInferenceTests
 
     private StoredRecord Framed(SchemaFormat format, string schema, string json)
     {
-        var (registered, data) = (_schemas.Add("t-value", format, schema), new ArrayBufferWriter<byte>());
+        var registered = _schemas.Add("t-value", format, schema);
+        var data = new ArrayBufferWriter<byte>();
         int[] message = format == SchemaFormat.Protobuf ? [0] : [];
         SchemaFrame.OfId(registered.Id, message).Write(data);
         registered.Schema.CreateJsonCodec(message).Write(JsonElement.Parse(json), data);

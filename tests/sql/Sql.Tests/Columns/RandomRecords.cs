@@ -37,7 +37,8 @@ internal sealed class RandomRecords(Random random, double oddity)
     public IEnumerable<StoredRecord> Generate(int count, int partitions, bool hasIntKeys)
     {
         var names = Names;
-        var (colon, comma) = (":", ",");
+        var colon = ":";
+        var comma = ",";
         for (var number = 0; number < count; number++)
         {
             if (random.Next(100) == 0)

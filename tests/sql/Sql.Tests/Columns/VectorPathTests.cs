@@ -28,7 +28,8 @@ public sealed class VectorPathTests
     public async Task Random_queries_give_what_the_row_path_gives(int seed)
     {
         var random = new Random(seed);
-        var (hasIntKeys, partitions) = (seed % 2 == 0, random.GetItems([1, 3, 12], 1)[0]);
+        var hasIntKeys = seed % 2 == 0;
+        var partitions = random.GetItems([1, 3, 12], 1)[0];
         var records = new RandomRecords(random, oddity: (seed % 3) switch { 0 => 0, 1 => 0.01, _ => 0.1 });
         using var logs = new MemoryLogs { ChunkLength = random.GetItems([7, 64, 256], 1)[0] };
         logs.Fill("l", records.Generate(400, partitions, hasIntKeys), partitions, random);
@@ -168,7 +169,8 @@ public sealed class VectorPathTests
 
     private static Engine EngineOn(bool hasIntKeys)
     {
-        var (key, rest) = (hasIntKeys ? "k INT" : "k STRING", $"KEY, {RandomRecords.Columns}) WITH (VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC=");
+        var key = hasIntKeys ? "k INT" : "k STRING";
+        var rest = $"KEY, {RandomRecords.Columns}) WITH (VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC=";
         return EngineOf(
             $"CREATE STREAM l ({key} {rest}'l'); CREATE STREAM timed ({key} {rest}'l', TIMESTAMP='b'); CREATE STREAM r ({key} {rest}'r');"
                 + $"CREATE TABLE t ({key} PRIMARY {rest}'r');");

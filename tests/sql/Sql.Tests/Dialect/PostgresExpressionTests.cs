@@ -21,7 +21,8 @@ public sealed class PostgresExpressionTests
     [InlineData("times")]
     public void An_expression_has_the_type_and_value_or_the_error_that_PostgreSQL_gives(string file)
     {
-        var (session, differences) = (new Session(), new List<string>());
+        var session = new Session();
+        var differences = new List<string>();
         foreach (var line in File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Dialect", $"{file}.txt")))
         {
             if (line.StartsWith("zone ", StringComparison.Ordinal))
@@ -51,7 +52,8 @@ public sealed class PostgresExpressionTests
     [InlineData("coalesce($1, 1::int8)", "int8")]
     public void A_parameter_takes_the_type_that_its_place_needs(string expression, string types)
     {
-        var (session, parameters) = (new Session(), new PgParameters([]));
+        var session = new Session();
+        var parameters = new PgParameters([]);
         Compile(expression, new PgContext(session, session, parameters));
         Assert.Equal(types, string.Join(' ', parameters.Types.Select(PgTypes.NameOf)));
     }

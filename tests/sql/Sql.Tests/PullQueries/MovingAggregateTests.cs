@@ -30,7 +30,8 @@ public sealed class MovingAggregateTests
         var aggregate = new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.Hold(), _run.Hold(), _run);
         for (var index = 0; index < Count; index++)
         {
-            var (start, end) = (Math.Max(0, index - preceding), Math.Min(Count, index + following + 1));
+            var start = Math.Max(0, index - preceding);
+            var end = Math.Min(Count, index + following + 1);
             Assert.Equal(end - start, aggregate.Of(start, end));
         }
 
@@ -44,7 +45,9 @@ public sealed class MovingAggregateTests
     [InlineData("float8", "SUM AVG STDDEV ARRAY_AGG JSON_AGG", false)]
     public void Every_frame_has_exactly_the_result_of_adding_its_rows_in_order(string typeName, string names, bool isLinear)
     {
-        var (random, context, type) = (new Random(1), PlainSession.Of(new Catalog()), PgTypes.Find(typeName)!);
+        var random = new Random(1);
+        var context = PlainSession.Of(new Catalog());
+        var type = PgTypes.Find(typeName)!;
         var compiler = new PgCompiler(new Scope([new ScopeColumn(null, "x", type)]), context);
         string Number() => $"{random.Next(-9, 9)}{(type == SqlType.Integer ? "" : $".{random.Next(30)}")}";
         var rows = Enumerable.Range(0, 200).Select(_ => new[] { random.Next(5) == 0 ? null : PgText.Parse(Number(), type, context) }).ToList();

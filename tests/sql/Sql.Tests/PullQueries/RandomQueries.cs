@@ -41,7 +41,8 @@ internal sealed class RandomQueries(int seed)
     /// <summary>A query, and whether its rows have an order.</summary>
     public (string Sql, bool IsOrdered) Query()
     {
-        var (with, columns) = ("", 0);
+        var with = "";
+        var columns = 0;
         string body;
         switch (_random.Next(8))
         {

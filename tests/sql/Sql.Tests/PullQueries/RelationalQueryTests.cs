@@ -51,7 +51,8 @@ public sealed partial class RelationalQueryTests
     [InlineData(3)]
     public async Task Queries_have_the_results_of_PostgreSQL_however_many_readers_share_a_stream(int readers)
     {
-        var (engine, wrong) = (CreateEngine(), new List<string>());
+        var engine = CreateEngine();
+        var wrong = new List<string>();
         foreach (var (query, rows) in Cases)
         {
             wrong.AddRange(Differences(query, rows, await QueryAsync(engine, query, new Topics(readers))));
@@ -113,7 +114,8 @@ public sealed partial class RelationalQueryTests
     public async Task Queries_share_the_memory_of_their_node_whatever_each_may_have()
     {
         const string query = "SELECT g FROM generate_series(1, 600) g ORDER BY g";
-        var (engine, topics) = (CreateEngine(), new Topics(1) { Memory = new ServiceMemory(100_000) });
+        var engine = CreateEngine();
+        var topics = new Topics(1) { Memory = new ServiceMemory(100_000) };
         await using (var first = Ask(engine, query, topics, "1000000").Rows.GetAsyncEnumerator())
         {
             Assert.True(await first.MoveNextAsync());
@@ -134,7 +136,8 @@ public sealed partial class RelationalQueryTests
     [InlineData("0.00499999999999999999999999999999", "0.00")]
     public async Task A_record_is_left_out_for_a_decimal_that_does_not_fit_whether_or_not_the_query_needs_it(string number, string? amount)
     {
-        var (engine, topics) = (CreateEngine(), new Topics(1) { Orders = [$"{{\"amount\": {number}}}"] });
+        var engine = CreateEngine();
+        var topics = new Topics(1) { Orders = [$"{{\"amount\": {number}}}"] };
         Assert.Equal(amount is null ? [] : [amount], await QueryAsync(engine, "SELECT amount FROM orders", topics));
         Assert.Equal([amount is null ? "0" : "1"], await QueryAsync(engine, "SELECT count(*) FROM orders", topics));
     }
@@ -194,7 +197,8 @@ public sealed partial class RelationalQueryTests
     {
         try
         {
-            var (result, context) = (Ask(engine, query, topics), PlainSession.Of(engine.Catalog));
+            var result = Ask(engine, query, topics);
+            var context = PlainSession.Of(engine.Catalog);
             return await result.Rows
                 .Select(row => string.Join(
                     '|', row.Zip(result.Columns, (value, column) => value is null ? "NULL" : PgText.Format(value, column.Type, context))))

@@ -18,7 +18,8 @@ internal sealed class RandomViews(Random random)
     /// <summary>Additions, updates and deletions, out of order.</summary>
     public List<InputRow> Inputs(int count)
     {
-        var (rows, timeMs) = (new List<InputRow>(), 1_700_000_000_000L);
+        var rows = new List<InputRow>();
+        var timeMs = 1_700_000_000_000L;
         while (rows.Count < count)
         {
             timeMs += random.Next(3) * 500;

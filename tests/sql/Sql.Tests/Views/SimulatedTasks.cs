@@ -19,7 +19,9 @@ internal sealed class SimulatedTasks
     /// <param name="inputs">The partition count of each input topic. Other topics that are not internal have one partition.</param>
     public SimulatedTasks(Topology topology, IReadOnlyDictionary<string, int> inputs, Random random)
     {
-        (_topology, _random, _partitions) = (topology, random, inputs.ToDictionary());
+        _topology = topology;
+        _random = random;
+        _partitions = inputs.ToDictionary();
         var names = topology.NamesFor(Application);
         foreach (var (topic, count) in topology.InternalTopics)
         {
@@ -82,7 +84,10 @@ internal sealed class SimulatedTasks
 
         public Instance(SimulatedTasks cluster, Subtopology part, int number, List<TopicPartition> inputs)
         {
-            (_cluster, _part, _number, _committed) = (cluster, part, number, inputs.ToDictionary(input => input, _ => 0));
+            _cluster = cluster;
+            _part = part;
+            _number = number;
+            _committed = inputs.ToDictionary(input => input, _ => 0);
             Restart();
         }
 
@@ -119,7 +124,8 @@ internal sealed class SimulatedTasks
             for (; count < maxRecords && _positions.Keys.Where(HasMore).ToList() is { Count: > 0 } ready; count++)
             {
                 var input = ready[_cluster._random.Next(ready.Count)];
-                var (offset, log) = (_positions[input]++, _cluster.LogOf(input.Topic, _number));
+                var offset = _positions[input]++;
+                var log = _cluster.LogOf(input.Topic, _number);
                 var time = DateTimeOffset.FromUnixTimeMilliseconds(log[offset].TimestampMs);
                 _task.Add(new ConsumedRecord<byte[], byte[]>(input.Topic, _number, offset, time, log[offset].Key, log[offset].Value, []));
                 _task.Process();

@@ -67,7 +67,8 @@ public sealed class ViewOracleTests
     {
         var random = new Random(seed);
         var views = new RandomViews(random);
-        var (inputs, results) = (views.Inputs(InputRows), new List<(string, List<string>)>());
+        var inputs = views.Inputs(InputRows);
+        var results = new List<(string, List<string>)>();
         foreach (var sql in Enumerable.Range(0, QueriesPerSeed).Select(_ => isPostgres ? views.Postgres() : views.Ksql()).ToList())
         {
             int[] partitions = random.Next(3) == 0 ? [1, 1, 1] : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];

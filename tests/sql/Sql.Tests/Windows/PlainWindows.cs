@@ -34,7 +34,8 @@ public sealed class PlainWindows
     public PlainWindows(int seed, string kind, bool isFinal)
     {
         var random = new Random(seed);
-        (_kind, _size) = (kind, random.Next(1, 9) * Tick);
+        _kind = kind;
+        _size = random.Next(1, 9) * Tick;
         _advance = kind == "HOPPING" ? random.Next(1, (int)(_size / Tick) + 1) * Tick : _size;
         long? grace = random.Next(4) == 0 ? null : random.Next(8) * Tick;
         _grace = grace ?? (isFinal ? 0 : Day - _size);

@@ -24,13 +24,15 @@ public sealed class WindowModelTests
         {
             var plain = new PlainWindows(seed, kind, isFinal);
             // Every other time, the groups are those of the records' keys.
-            var (group, query) = (seed % 2 == 0 ? "id" : "sensor", $"{plain.Clause}, seed {seed}");
+            var group = seed % 2 == 0 ? "id" : "sensor";
+            var query = $"{plain.Clause}, seed {seed}";
             var reported = Run(plain, $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {plain.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
             var wanted = plain.Output;
             if (isFinal)
             {
                 // Windows that end together have no order.
-                (wanted, reported) = (Sorted(wanted), Sorted(reported));
+                wanted = Sorted(wanted);
+                reported = Sorted(reported);
             }
 
             Assert.True(wanted.SequenceEqual(reported),

@@ -71,7 +71,8 @@ public sealed class KRelationTests
     [Fact]
     public void A_function_that_is_not_deterministic_stops_the_task()
     {
-        var (builder, calls) = (new StreamsBuilder(), 0);
+        var builder = new StreamsBuilder();
+        var calls = 0;
         SalesOf(builder).Map(_ => calls++).GroupBy(_ => 0).Top(1, Comparer<int>.Default).ToChanges<string>().To("out");
         using var driver = new TopologyTestDriver(builder.Build());
         driver.Send("sales", 1, new Sale(1, "Oslo", 5, ""));
@@ -108,8 +109,10 @@ public sealed class KRelationTests
     private static void Compare(int seed, Func<KRelation<Sale>, KRelation<string>> relation, Func<List<Sale>, IEnumerable<string>> model)
     {
         const int Ids = 300;
-        var (random, builder) = (new Random(seed), new StreamsBuilder());
-        var (table, counts) = (new Dictionary<int, Sale?>(), new Dictionary<string, long>());
+        var random = new Random(seed);
+        var builder = new StreamsBuilder();
+        var table = new Dictionary<int, Sale?>();
+        var counts = new Dictionary<string, long>();
         relation(SalesOf(builder)).ToChanges<string>()
             .ForEach((_, change) => counts[change.Row] = counts.GetValueOrDefault(change.Row) + change.Count);
         using var driver = new TopologyTestDriver(builder.Build());

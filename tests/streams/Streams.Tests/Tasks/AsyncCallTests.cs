@@ -219,6 +219,13 @@ public sealed class AsyncCallTests
         return task;
     }
 
-    private (string Value, TaskCompletionSource<string> End) NextCall() =>
-        _begun.TryTake(out var call, Wait.Timeout) ? call : throw new TimeoutException("No call began.");
+    private (string Value, TaskCompletionSource<string> End) NextCall()
+    {
+        if (!_begun.TryTake(out var call, Wait.Timeout))
+        {
+            throw new TimeoutException("No call began.");
+        }
+
+        return call;
+    }
 }

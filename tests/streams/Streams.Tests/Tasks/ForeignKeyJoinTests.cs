@@ -18,7 +18,8 @@ public sealed class ForeignKeyJoinTests
         {
             var random = new Random(seed);
             var tasks = new Tasks(Describe(isLeft), random);
-            var (references, names) = (new Dictionary<string, string?>(), new Dictionary<string, string?>());
+            var references = new Dictionary<string, string?>();
+            var names = new Dictionary<string, string?>();
             for (var i = 0; i < 40; i++)
             {
                 if (random.Next(2) == 0)
@@ -58,7 +59,8 @@ public sealed class ForeignKeyJoinTests
     private static Topology Describe(bool isLeft)
     {
         var builder = new StreamsBuilder();
-        var (a, b) = (builder.Table<string, string>("a"), builder.Table<string, string>("b"));
+        var a = builder.Table<string, string>("a");
+        var b = builder.Table<string, string>("b");
         var joined = isLeft
             ? a.LeftJoin(b, KeyOf, (reference, name) => $"{reference}+{name}")
             : a.Join(b, KeyOf, (reference, name) => $"{reference}+{name}");

@@ -101,7 +101,8 @@ public sealed class ProcessorTests
     public void Records_wait_for_late_changes_only_of_a_table_with_a_history()
     {
         var builder = new StreamsBuilder();
-        var (stream, table) = (builder.Stream<string, string>("a"), builder.Table<string, string>("b"));
+        var stream = builder.Stream<string, string>("a");
+        var table = builder.Table<string, string>("b");
         Assert.Contains(
             "History",
             Assert.Throws<ArgumentException>(() => stream.Join(table, (x, y) => x + y, grace: TimeSpan.FromSeconds(1))).Message,

@@ -23,7 +23,8 @@ public sealed class SelfJoinTests
                 two.Sent.Clear();
             }
 
-            var (key, timestampMs) = ($"{random.Next(4)}", now - random.Next(60));
+            var key = $"{random.Next(4)}";
+            var timestampMs = now - random.Next(60);
             foreach (var task in now < 300 ? [two] : new[] { two, one })
             {
                 task.Add("in", key, $"{now}", timestampMs);

@@ -47,7 +47,8 @@ internal sealed class TestTask : IOutput, IDisposable
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        var (key, value) = (BytesOf(record.MaybeKey, keys), BytesOf(record.MaybeValue, values));
+        var key = BytesOf(record.MaybeKey, keys);
+        var value = BytesOf(record.MaybeValue, values);
         if (Task.Reads(topic))
         {
             Add(topic, key, value, record.TimestampMs, record.Headers);

@@ -28,7 +28,9 @@ public sealed class UpstreamTimesTests
 
         var upstream = new Upstream(new Dictionary<string, bool>(), topic => topic is "root" or "other" ? null :
             [.. writers.Index().Where(writer => writer.Item.To == topic).Select(writer => Copying($"w{writer.Index}", writer.Item, keepsTimes))]);
-        var (times, reportedMs, latestMs) = (new UpstreamTimes(), -1L, -1L);
+        var times = new UpstreamTimes();
+        var reportedMs = -1L;
+        var latestMs = -1L;
         var count = logs.Values.Sum(log => log.Count);
         for (var step = 0; step < 20 * count; step++)
         {
@@ -93,7 +95,9 @@ public sealed class UpstreamTimesTests
     {
         var random = new Random(seed);
         var all = Enumerable.Range(0, 50_000).Select(offset => offset + random.NextInt64(random.Next(5000) == 0 ? -offset : 0, 100)).ToArray();
-        var (times, done, end) = (new EarliestTimes(), 0, 0);
+        var times = new EarliestTimes();
+        var done = 0;
+        var end = 0;
         while (end < all.Length)
         {
             for (var last = Math.Min(all.Length, end + random.Next(1, 2000)); end < last; end++)

@@ -32,7 +32,8 @@ public sealed class DiskWindowTests : IDisposable
         WindowEntries expected = new MemoryWindows(RetentionMs, isOrderedByTime);
         var actual = memory.CreateWindows("windows", RetentionMs, isOrderedByTime);
         var random = new Random(seed);
-        var (now, hasWritten) = (2_000_000L, false);
+        var now = 2_000_000L;
+        var hasWritten = false;
         for (var i = 0; i < 20_000; i++)
         {
             // Rarely, all that there is grows old at once.
@@ -85,7 +86,8 @@ public sealed class DiskWindowTests : IDisposable
         var expected = new MemoryWindows(retentionMs);
         var actual = memory.CreateWindows("join", retentionMs);
         var random = new Random(seed);
-        var (now, hasWritten) = (2_000_000L, false);
+        var now = 2_000_000L;
+        var hasWritten = false;
         for (var i = 1; i <= 10_000; i++)
         {
             now += random.Next(20);
@@ -151,7 +153,8 @@ public sealed class DiskWindowTests : IDisposable
             _ =>
                 ($"k{random.Next(6)}", (string?)$"{random.Next(10)}", (time += random.Next(900)) - (random.Next(4) == 0 ? random.Next(9000) : 0)))
                     .ToList();
-        var (inMemory, onDisk) = (new TaskRun(topology), new TaskRun(topology, memory: new StateMemory(new RocksDisk(_folder), maxBytes: 200)));
+        var inMemory = new TaskRun(topology);
+        var onDisk = new TaskRun(topology, memory: new StateMemory(new RocksDisk(_folder), maxBytes: 200));
         inMemory.Send(records);
         onDisk.Send(records);
         Assert.NotEmpty(inMemory.Written);

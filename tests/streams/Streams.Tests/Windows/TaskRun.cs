@@ -21,7 +21,8 @@ internal sealed class TaskRun : IOutput
     /// <param name="memory">Where its stores keep their entries; null for the process's memory.</param>
     public TaskRun(string name, Left? before = null, StateMemory? memory = null)
     {
-        (_name, _topology) = (name, Build(name));
+        _name = name;
+        _topology = Build(name);
         var context = new TaskContext(
             "test", new TaskId(0, 0), this, TimeProvider.System, new Dictionary<string, IStateStore>(), new DroppedRecords(NullLogger.Instance))
         {

@@ -10,7 +10,8 @@ public sealed class UncommittedStoreTests
     [InlineData(true)]
     public void A_window_that_the_store_has_released_is_not_counted_from_zero(bool sessions)
     {
-        var (builder, second) = (new StreamsBuilder(), TimeSpan.FromSeconds(1));
+        var builder = new StreamsBuilder();
+        var second = TimeSpan.FromSeconds(1);
         var groups = builder.Stream<string, string>("in").GroupByKey();
         var counts = sessions
             ? groups.WindowedBy(new SessionWindows(second, TimeSpan.Zero)).Count("counts")

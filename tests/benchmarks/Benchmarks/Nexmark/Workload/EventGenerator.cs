@@ -45,7 +45,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
 
         // On average, an auction lasts until OpenAuctions further ones have begun.
         var meanDurationMs = (int)(1000L * OpenAuctions * Round / AuctionsPerRound / eventsPerSecond);
-        var (persons, auctions) = (0, 0);
+        var persons = 0;
+        var auctions = 0;
         for (var number = 0; number < count; number++)
         {
             var timeMs = Start.ToUnixTimeMilliseconds() + (1000L * number / eventsPerSecond);

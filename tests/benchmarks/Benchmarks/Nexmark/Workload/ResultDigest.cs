@@ -15,7 +15,9 @@ internal sealed record ResultDigest(long Rows, long Sum)
 {
     public static async Task<ResultDigest> ReadAsync(DbDataReader rows)
     {
-        var (count, sum, text) = (0L, 0L, new StringBuilder());
+        var count = 0L;
+        var sum = 0L;
+        var text = new StringBuilder();
         while (await rows.ReadAsync())
         {
             text.Clear();

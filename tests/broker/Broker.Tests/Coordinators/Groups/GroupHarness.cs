@@ -282,7 +282,8 @@ internal sealed class GroupHarness
     /// <summary>A settled group is what its records say; one that is between generations is recorded as it was before.</summary>
     private void Compare()
     {
-        var (live, replayed) = (Live.Snapshot(), ReplayedGroups());
+        var live = Live.Snapshot();
+        var replayed = ReplayedGroups();
         Assert.Equal(live.Select(group => group.GroupId), replayed.Select(group => group.GroupId));
         foreach (var (ours, theirs) in live.Zip(replayed))
         {

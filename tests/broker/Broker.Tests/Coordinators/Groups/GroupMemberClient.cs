@@ -52,7 +52,8 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
     {
         var joined = join.Respond<JoinGroupResponse>();
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
-        (MemberId, Generation) = (joined.MemberId, joined.GenerationId);
+        MemberId = joined.MemberId;
+        Generation = joined.GenerationId;
         return joined;
     }
 

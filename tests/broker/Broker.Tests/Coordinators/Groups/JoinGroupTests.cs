@@ -37,8 +37,8 @@ public sealed class JoinGroupTests
     [Fact]
     public void Stream_applications_do_not_wait_for_each_other()
     {
-        var (one, other) = (
-            new GroupMemberClient(_harness) { Protocols = ["milena-streams"] }, new GroupMemberClient(_harness) { Protocols = ["milena-streams"] });
+        var one = new GroupMemberClient(_harness) { Protocols = ["milena-streams"] };
+        var other = new GroupMemberClient(_harness) { Protocols = ["milena-streams"] };
         Assert.Equal(1, one.TakeGeneration(one.JoinWithNewId()).GenerationId);
 
         var later = other.JoinWithNewId();

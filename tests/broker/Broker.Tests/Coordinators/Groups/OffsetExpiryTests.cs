@@ -112,7 +112,8 @@ public sealed class OffsetExpiryTests
     [Fact]
     public void Offsets_of_a_deleted_topic_go_with_it_and_those_of_its_namesake_stay()
     {
-        var (former, current) = (Guid.NewGuid(), Guid.NewGuid());
+        var former = Guid.NewGuid();
+        var current = Guid.NewGuid();
         _harness.TopicIds["orders"] = former;
         Commits.Send(_harness, "one", "orders", 0, 1);
         Commits.Send(_harness, "one", "payments", 0, 1);

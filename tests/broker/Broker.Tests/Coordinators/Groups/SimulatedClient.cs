@@ -52,7 +52,9 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
     public void Crash()
     {
         _member = New(harness, random, group, instanceId);
-        (_pending, _toAssign, _isStable) = (null, null, false);
+        _pending = null;
+        _toAssign = null;
+        _isStable = false;
     }
 
     private static GroupMemberClient New(GroupHarness harness, Random random, string group, string? instanceId) => new(harness, group, instanceId)
@@ -87,7 +89,8 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
                 Rejoin();
                 break;
             case < 40:
-                var (partition, offset) = (random.Next(5), (long)random.Next(1_000_000));
+                var partition = random.Next(5);
+                var offset = (long)random.Next(1_000_000);
                 var error = _member.Commit("orders", partition, offset);
                 if (error == ErrorCode.None)
                 {
@@ -154,13 +157,17 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
     /// <summary>Asks for the next generation; a client keeps its member id for that unless it was notified that it is unknown.</summary>
     private void Rejoin()
     {
-        (_member.Generation, _isStable, _toAssign) = (-1, false, null);
+        _member.Generation = -1;
+        _isStable = false;
+        _toAssign = null;
         _pending = _member.Join();
     }
 
     private void Reset(ErrorCode error)
     {
-        (_member.Generation, _isStable, _toAssign) = (-1, false, null);
+        _member.Generation = -1;
+        _isStable = false;
+        _toAssign = null;
         if (error != ErrorCode.IllegalGeneration)
         {
             _member.MemberId = "";

@@ -86,7 +86,9 @@ public sealed class ShareCoordinatorTests
     public void Merged_batches_say_of_each_offset_what_was_written_last(int seed)
     {
         var random = new Random(seed);
-        var (merged, expected, start) = (new List<StateBatch>(), new Dictionary<long, (sbyte, short)>(), 0L);
+        var merged = new List<StateBatch>();
+        var expected = new Dictionary<long, (sbyte, short)>();
+        var start = 0L;
         for (var round = 0; round < 200; round++)
         {
             var newer = new List<StateBatch>();

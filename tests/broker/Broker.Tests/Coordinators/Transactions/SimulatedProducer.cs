@@ -24,7 +24,8 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = TimeoutMs };
         var result = Repeat(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
         Assert.Equal(ErrorCode.None, result.ErrorCode);
-        (_producerId, _epoch) = (result.ProducerId, result.ProducerEpoch);
+        _producerId = result.ProducerId;
+        _epoch = result.ProducerEpoch;
         Transaction = new();
     }
 
@@ -50,7 +51,8 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
             Assert.Equal(ErrorCode.None, result.ErrorCode);
             Assert.InRange(result.ProducerEpoch, 0, short.MaxValue - 1);
             Assert.NotEqual(Identity, (result.ProducerId, result.ProducerEpoch));
-            (_producerId, _epoch) = (result.ProducerId, result.ProducerEpoch);
+            _producerId = result.ProducerId;
+            _epoch = result.ProducerEpoch;
             Transaction = new();
         }
     }
@@ -101,7 +103,8 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
             if (bumps)
             {
                 Assert.True(result.ProducerId != _producerId || result.ProducerEpoch == _epoch + 1, "Each transaction has an epoch of its own.");
-                (_producerId, _epoch) = (result.ProducerId, result.ProducerEpoch);
+                _producerId = result.ProducerId;
+                _epoch = result.ProducerEpoch;
             }
 
             Transaction = new();

@@ -112,7 +112,8 @@ public sealed class TransactionCoordinatorCrashTests
                     break;
                 default:
                     var producer = producers[random.Next(producers.Count)];
-                    var (transaction, commit) = (producer.Transaction, random.Next(3) > 0);
+                    var transaction = producer.Transaction;
+                    var commit = random.Next(3) > 0;
                     if (coordinator.Partitions.Records.Exists(record => record.Transaction == transaction) && producer.End(commit) == ErrorCode.None)
                     {
                         heard.Add(transaction, commit);

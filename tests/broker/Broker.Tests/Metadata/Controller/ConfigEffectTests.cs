@@ -54,7 +54,8 @@ public sealed class ConfigEffectTests
     [InlineData(true, ErrorCode.None)]
     public void A_topic_gets_a_key_index_only_when_no_earlier_broker_is_registered(bool isUpgraded, ErrorCode expected)
     {
-        var (first, second) = (Images.Broker(1), Images.Broker(2, fenced: true));
+        var first = Images.Broker(1);
+        var second = Images.Broker(2, fenced: true);
         first.Features = [new() { Name = KeyIndexFeature.Name, MaxSupportedVersion = 1 }];
         second.Features = isUpgraded ? first.Features : [];
         var image = Images.Of(first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));

@@ -76,7 +76,8 @@ public sealed class DirectoryAssignmentTests
         PartitionRecord Lost(int index, params int[] replicas)
         {
             var record = Images.Partition(Images.Orders, index, replicas);
-            (record.Leader, record.Directories) = (PartitionRegistration.NoLeader, [gone, gone]);
+            record.Leader = PartitionRegistration.NoLeader;
+            record.Directories = [gone, gone];
             return record;
         }
     }

@@ -68,7 +68,8 @@ public sealed class LeaderAndIsrTests
             ErrorCode.StaleBrokerEpoch,
             ((AlterPartitionResponse)AlterPartitionDecision.Decide(_image, stale, Decisions.Context()).Response).ErrorCode);
         var follower = Request(0, 0, [2]);
-        (follower.BrokerId, follower.BrokerEpoch) = (2, 32);
+        follower.BrokerId = 2;
+        follower.BrokerEpoch = 32;
         var decision = AlterPartitionDecision.Decide(_image, follower, Decisions.Context());
         Assert.Equal(ErrorCode.InvalidRequest, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
     }
@@ -100,7 +101,8 @@ public sealed class LeaderAndIsrTests
             new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = PartitionRegistration.NoLeader, Isr = [4] },
             new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Leader = PartitionRegistration.NoLeader, Isr = [1] });
         Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Elect(ref image, 1, 0, 1));
-        var (first, second) = (image.FindTopic("orders")!.Partitions[0], image.FindTopic("orders")!.Partitions[1]);
+        var first = image.FindTopic("orders")!.Partitions[0];
+        var second = image.FindTopic("orders")!.Partitions[1];
         Assert.Equal((1, "1", 1), (first.Leader, string.Join(',', first.Isr), (int)first.LeaderRecoveryState));
         Assert.Equal((1, "1", 0), (second.Leader, string.Join(',', second.Isr), (int)second.LeaderRecoveryState));
         Assert.Equal([(0, ErrorCode.ElectionNotNeeded)], Elect(ref image, 1, 0));

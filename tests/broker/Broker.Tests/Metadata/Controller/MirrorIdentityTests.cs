@@ -58,7 +58,9 @@ public sealed class MirrorIdentityTests
     [Fact]
     public void A_cluster_whose_id_gives_the_slot_of_its_source_takes_another()
     {
-        var (root, first, second) = (new Site("root", 1), new Site("same", 1), new Site("same", 1));
+        var root = new Site("root", 1);
+        var first = new Site("same", 1);
+        var second = new Site("same", 1);
         root.CreateTopic();
         first.Follow(root, isEarlierVersion: false);
         second.Follow(first, isEarlierVersion: false);
@@ -70,7 +72,8 @@ public sealed class MirrorIdentityTests
     [InlineData(true)]
     public void A_mirror_of_an_earlier_version_gets_a_slot_without_its_source(bool isStopped)
     {
-        var (source, site) = (new Site("source", 1), new Site("site", 2));
+        var source = new Site("source", 1);
+        var site = new Site("site", 2);
         source.CreateTopic();
         site.Follow(source, isEarlierVersion: true);
         if (isStopped)
@@ -102,7 +105,8 @@ public sealed class MirrorIdentityTests
     [Fact]
     public void The_highest_epoch_of_a_source_leaves_space_for_elections()
     {
-        var (source, site) = (new Site("source", 1), new Site("site", 2));
+        var source = new Site("source", 1);
+        var site = new Site("site", 2);
         source.CreateTopic();
         source.Elect(int.MaxValue);
         site.Follow(source, isEarlierVersion: false);
@@ -204,7 +208,9 @@ public sealed class MirrorIdentityTests
 
         private void Alter(MirrorAction action, AlterMirrorRequest request)
         {
-            (request.Mirror, request.Action, request.SourceClusterId) = ("old", (sbyte)action, _sourceId);
+            request.Mirror = "old";
+            request.Action = (sbyte)action;
+            request.SourceClusterId = _sourceId;
             Assert.Equal(ErrorCode.None, ((AlterMirrorResponse)Apply(MirrorDecisions.Decide(Image, request, _context))).ErrorCode);
         }
 

@@ -78,7 +78,8 @@ public sealed class MirrorStateTests
 
     private ErrorCode Ask(MirrorAction action, AlterMirrorRequest request)
     {
-        (request.Mirror, request.Action) = ("old", (sbyte)action);
+        request.Mirror = "old";
+        request.Action = (sbyte)action;
         var decision = MirrorDecisions.Decide(_image, request, _context);
         _image = _image.Apply([.. decision.Records]);
         return ((AlterMirrorResponse)decision.Response).ErrorCode;

@@ -47,7 +47,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         Assert.True(bytes < 40_000_000, $"{bytes} bytes");
 
         var small = Images.Of([.. Decisions(topics: 10).SelectMany(records => records)]);
-        var (inSmall, inLarge) = (BytesOfOneChange(small), BytesOfOneChange(image));
+        var inSmall = BytesOfOneChange(small);
+        var inLarge = BytesOfOneChange(image);
         output.WriteLine($"one change of a partition allocates {inSmall} bytes among 10 topics, {inLarge} among {Topics}");
         // A hundred times the partitions must not cost anything near a hundred times the work.
         Assert.True(inLarge < inSmall * 3, $"{inSmall} and {inLarge}");

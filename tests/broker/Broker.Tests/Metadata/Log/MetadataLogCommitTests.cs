@@ -40,7 +40,8 @@ public sealed class MetadataLogCommitTests
         _fixture.Start();
         await _fixture.CommitAsync(Images.Broker(1), Images.Broker(2));
         await _fixture.CommitAsync(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2));
-        var (before, epoch) = (_fixture.Image, _fixture.Epoch);
+        var before = _fixture.Image;
+        var epoch = _fixture.Epoch;
         await _fixture.StopAsync();
         _fixture.Start();
         Assert.Equal(before.Describe(), _fixture.Image.Describe());

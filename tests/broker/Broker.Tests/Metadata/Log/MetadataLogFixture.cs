@@ -43,7 +43,8 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public MetadataLogFixture Start()
     {
         Store = new MetadataStore();
-        (LostBecause, Epoch) = (null, -1);
+        LostBecause = null;
+        Epoch = -1;
         Snapshots.Clear();
         Open();
         Log.Start(this);

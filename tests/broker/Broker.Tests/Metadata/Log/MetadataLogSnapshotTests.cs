@@ -64,7 +64,8 @@ public sealed class MetadataLogSnapshotTests
         await _fixture.CommitAsync(Images.Broker(1));
         await _fixture.CommitAsync(Images.Broker(2));
         _fixture.Log.WriteSnapshot(_fixture.Image);
-        var (image, epoch) = (_fixture.Image, _fixture.Epoch);
+        var image = _fixture.Image;
+        var epoch = _fixture.Epoch;
         await _fixture.CrashAsync(new Random(1));
         _fixture.Disk.CorruptByte(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log"), 80);
         _fixture.Start();

@@ -20,8 +20,9 @@ internal sealed class Observations
     /// <summary>CommittedDataSurvives: whoever takes over holds every acknowledged record at its offset.</summary>
     public void Watch(TestNode node) => node.Host.Directory.LeadershipChanged += replica =>
     {
-        var (leadership, acknowledged, consumed) = (
-            replica.Leadership, Of(_acknowledged, replica.TopicPartition), Of(_consumed, replica.TopicPartition));
+        var leadership = replica.Leadership;
+        var acknowledged = Of(_acknowledged, replica.TopicPartition);
+        var consumed = Of(_consumed, replica.TopicPartition);
         // Who hears late that it led once, and leads no more, need not hold what was acknowledged since.
         if (leadership.IsLeader && node.LastElected(replica.TopicPartition) == leadership.Epoch)
         {
@@ -162,7 +163,8 @@ internal sealed class Observations
 
     private void Note(ConcurrentDictionary<(TopicPartition, long), long> seen, TopicPartition partition, long offset, long id, string how)
     {
-        if (seen.GetOrAdd((partition, offset), id) is var earlier && earlier != id)
+        var earlier = seen.GetOrAdd((partition, offset), id);
+        if (earlier != id)
         {
             _violations.Enqueue($"Offset {offset} of {partition} was {how} as record {earlier}, and later as record {id}.");
         }

@@ -34,7 +34,8 @@ internal sealed class TestCluster : IAsyncDisposable
     public TestCluster(
         int seed = 1, Action<TestNode>? prepare = null, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
     {
-        (_seed, _prepare) = (seed, prepare);
+        _seed = seed;
+        _prepare = prepare;
         Random = new Random(seed);
         Network = new TestNetwork(new Random(seed));
         Settings = new StaticSettings(new Dictionary<string, string>

@@ -108,9 +108,12 @@ internal sealed class TestNetwork(Random random)
     {
         lock (_gate)
         {
-            return !_cut.Contains(Link(from, to)) && _nodes.TryGetValue(to, out var node)
-                ? (node, _cutNow.Task)
-                : throw new IOException($"There is no way from {from} to {to}.");
+            if (_cut.Contains(Link(from, to)) || !_nodes.TryGetValue(to, out var node))
+            {
+                throw new IOException($"There is no way from {from} to {to}.");
+            }
+
+            return (node, _cutNow.Task);
         }
     }
 
@@ -145,9 +148,12 @@ internal sealed class TestNetwork(Random random)
                 throw new IOException($"The connection from {from} to {to} is lost.");
             }
 
-            return ApiCatalog.TryReadResponse((short)key, VersionOf(key), await result, out var response) && response is TResponse read
-                ? read
-                : throw new InvalidDataException($"The response to {key} cannot be read.");
+            if (!ApiCatalog.TryReadResponse((short)key, VersionOf(key), await result, out var response) || response is not TResponse read)
+            {
+                throw new InvalidDataException($"The response to {key} cannot be read.");
+            }
+
+            return read;
         }
 
         public void WakeUp()

@@ -53,7 +53,8 @@ internal sealed class TestNode : IAsyncDisposable
         int id, FaultyDisk disk, int seed, TestController controller, TestNetwork network, StaticSettings settings, int directories,
         TimeProvider time, RepairSettings? repair)
     {
-        (Id, _controller) = (id, controller);
+        Id = id;
+        _controller = controller;
         var environment = new LogEnvironment(disk, TimeProvider.System, new Random(seed), _directories)
         {
             Logger = NodeOutput,
@@ -234,9 +235,12 @@ internal sealed class TestNode : IAsyncDisposable
 
             var response = ask();
             await network.TravelAsync();
-            return network.IsCut(id, TestNetwork.Controller) || (network.IsSlow && network.Chance(LostResponseShare))
-                ? throw new TimeoutException("The controller's response is lost.")
-                : response;
+            if (network.IsCut(id, TestNetwork.Controller) || (network.IsSlow && network.Chance(LostResponseShare)))
+            {
+                throw new TimeoutException("The controller's response is lost.");
+            }
+
+            return response;
         }
     }
 

@@ -32,7 +32,8 @@ internal sealed class EligibleLeadersRun
 
     public EligibleLeadersRun(Random random)
     {
-        (_random, _context) = (random, new ControllerContext(StaticSettings.Defaults, random, Guid.NewGuid));
+        _random = random;
+        _context = new ControllerContext(StaticSettings.Defaults, random, Guid.NewGuid);
         foreach (var broker in _brokers.Values)
         {
             _heard[broker.Id] = 0;
@@ -307,14 +308,18 @@ internal sealed class EligibleLeadersRun
         };
         var decision = RegisterBrokerDecision.Decide(Image, request, _context, _history.Count, "cluster");
         Assert.Equal(ErrorCode.None, ((BrokerRegistrationResponse)decision.Response).ErrorCode);
-        (broker.IsRunning, broker.BrokerEpoch, broker.CleanEpoch, broker.MayLack) = (
-            true, ((BrokerRegistrationResponse)decision.Response).BrokerEpoch, -1, false);
+        broker.IsRunning = true;
+        broker.BrokerEpoch = ((BrokerRegistrationResponse)decision.Response).BrokerEpoch;
+        broker.CleanEpoch = -1;
+        broker.MayLack = false;
         Commit(decision.Records);
     }
 
     private void Beat(ModelBroker broker, BrokerHeartbeatRequest request)
     {
-        (request.BrokerId, request.BrokerEpoch, request.CurrentMetadataOffset) = (broker.Id, broker.BrokerEpoch, _history.Count);
+        request.BrokerId = broker.Id;
+        request.BrokerEpoch = broker.BrokerEpoch;
+        request.CurrentMetadataOffset = _history.Count;
         Commit(BrokerHeartbeatDecision.Decide(Image, request, _context).Records);
     }
 

@@ -37,8 +37,10 @@ internal sealed class ModelBroker(int id)
 
     public void Stop(bool isClean)
     {
-        (IsRunning, Leader) = (false, null);
-        (CleanEpoch, MayLack) = (isClean ? BrokerEpoch : -1, MayLack || !isClean);
+        IsRunning = false;
+        Leader = null;
+        CleanEpoch = isClean ? BrokerEpoch : -1;
+        MayLack = MayLack || !isClean;
     }
 
     public void Hear(MetadataImage image, PartitionRegistration partition, int minInSync, long nowMs)
@@ -47,7 +49,8 @@ internal sealed class ModelBroker(int id)
         if (!partition.Replicas.Contains(id))
         {
             Log.Clear();
-            (HighWatermark, Leader) = (0, null);
+            HighWatermark = 0;
+            Leader = null;
         }
         else if (partition.Leader != id || !IsRegistered)
         {

@@ -46,9 +46,12 @@ internal sealed class FaultyStore(Random random) : ITierStore
     {
         Interlocked.Increment(ref _reads);
         FailSometimes();
-        var left = Objects.TryGetValue(name, out var bytes)
-            ? bytes.AsMemory((int)Math.Min(position, bytes.Length))
-            : throw new FileNotFoundException(name);
+        if (!Objects.TryGetValue(name, out var bytes))
+        {
+            throw new FileNotFoundException(name);
+        }
+
+        var left = bytes.AsMemory((int)Math.Min(position, bytes.Length));
         var read = left[..Math.Min(left.Length, destination.Length)];
         read.CopyTo(destination);
         return Task.FromResult(read.Length);

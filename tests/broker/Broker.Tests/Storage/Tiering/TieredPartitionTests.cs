@@ -174,7 +174,8 @@ public sealed class TieredPartitionTests
     public async Task While_copying_is_off_records_stay_on_the_disk_for_the_whole_retention_and_go_after_those_in_the_store()
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
-        var (log, store) = (fixture.Log, new FaultyStore(fixture.Random));
+        var log = fixture.Log;
+        var store = new FaultyStore(fixture.Random);
         fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
         var tier = await MoveAllAsync(fixture, store);
         log.UpdateSettings(log.Settings with { RemoteLogCopyDisable = true });
@@ -230,9 +231,11 @@ public sealed class TieredPartitionTests
             Assert.Equal(ErrorCode.None, fixture.Append(Batches.Plain(1, 600_000, fixture.Time.NowMs), 0).Error);
         }
 
-        var (all, store) = (LogFixture.ReadAll(fixture.Log, 0), new FaultyStore(new Random(1)));
+        var all = LogFixture.ReadAll(fixture.Log, 0);
+        var store = new FaultyStore(new Random(1));
         await MoveAllAsync(fixture, store);
-        var (tier, before) = (await OpenAsync(store, fixture, 0, 64 << 20), store.Reads);
+        var tier = await OpenAsync(store, fixture, 0, 64 << 20);
+        var before = store.Reads;
         Assert.Equal(all, await ReadAllAsync(fixture.Log, tier));
         // The index, two single pieces, and three runs.
         Assert.Equal(6, store.Reads - before);

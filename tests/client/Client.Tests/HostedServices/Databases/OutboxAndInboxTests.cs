@@ -76,7 +76,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await StoreAsync(("alice", "plums"));
 
         // The clock of the second instance is a year ahead, which does not end the lease.
-        var (time, tries) = (new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), 0);
+        var time = new SteppedClock(DateTimeOffset.UtcNow.AddYears(1));
+        var tries = 0;
         using var second = await StartInstanceAsync(time: time, before: command =>
             Task.FromResult(command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
         await WhenAsync(_ => Task.FromResult(Volatile.Read(ref tries) >= 3), "the second relay asks for the lease");

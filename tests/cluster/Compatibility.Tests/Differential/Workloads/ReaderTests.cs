@@ -40,7 +40,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     [MemberData(nameof(Seeds))]
     public async Task The_client_reads_everything_from_a_broker_that_cuts_first_batches(int seed)
     {
-        var (random, cuts) = (new Random(seed), 0);
+        var random = new Random(seed);
+        var cuts = 0;
         await using var transport = new InterceptingTransport(response =>
         {
             var served = (response as FetchResponse)?.Responses.SelectMany(topic => topic.Partitions).Where(data => !data.Records.IsEmpty);
@@ -178,7 +179,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     [MemberData(nameof(Seeds))]
     public async Task A_restored_backup_has_every_committed_record(int seed)
     {
-        var (topics, folder) = (node.Topics(seed), node.NewFolder());
+        var topics = node.Topics(seed);
+        var folder = node.NewFolder();
         await SucceedAsync(node.Process, "backup", folder, "--topics", $"s{seed}_*");
         using var target = node.StartNode();
         await SucceedAsync(target, "restore", folder, "--set", "cleanup.policy=delete");
@@ -211,7 +213,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     [MemberData(nameof(Seeds))]
     public async Task A_sink_connector_gets_everything(int seed)
     {
-        var (topics, file) = (node.Topics(seed), Path.Combine(node.NewFolder(), "sink.txt"));
+        var topics = node.Topics(seed);
+        var file = Path.Combine(node.NewFolder(), "sink.txt");
         using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Connect}"), Timeout = Wait.Timeout };
         using var created = await http.PutAsJsonAsync($"connectors/sink-{seed}/config", new Dictionary<string, string>
         {
@@ -288,7 +291,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     {
         await using var consumer = client.CreateConsumer<string, string>(options: options);
         consumer.Assign(Enumerable.Range(0, topic.Workload.Partitions).ToDictionary(partition => new TopicPartition(topic.Name, partition), _ => 0L));
-        var (records, count) = (new List<StoredRecord>(), topic.Records(options.ReadCommitted).Count);
+        var records = new List<StoredRecord>();
+        var count = topic.Records(options.ReadCommitted).Count;
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         try
         {

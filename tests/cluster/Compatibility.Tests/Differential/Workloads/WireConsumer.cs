@@ -28,7 +28,9 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         // zstd needs version 10.
         version = topic.Workload.Shape is Shape.Wide or Shape.Limits ? version : Math.Max(version, (short)10);
         var all = Enumerable.Range(0, _offsets.Length).ToArray();
-        var (named, sessionId, started) = (all, 0, Stopwatch.StartNew());
+        var named = all;
+        var sessionId = 0;
+        var started = Stopwatch.StartNew();
         for (var epoch = 0; !_offsets.SequenceEqual(topic.EndOffsets); epoch++)
         {
             Assert.True(started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
@@ -37,7 +39,8 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;
             Assert.Equal((ErrorCode.None, inSession), (response.ErrorCode, response.SessionId != 0));
             var served = Take(response, Math.Min(request.MaxBytes, maxBytes), $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
-            (named, sessionId) = (inSession ? served : all, response.SessionId);
+            named = inSession ? served : all;
+            sessionId = response.SessionId;
         }
 
         return StoredRecord.ByPartition(_records);
@@ -81,7 +84,8 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         var served = new List<int>();
         foreach (var data in response.Responses.SelectMany(part => part.Partitions))
         {
-            var (partition, bytes) = (data.PartitionIndex, data.Records.Length);
+            var partition = data.PartitionIndex;
+            var bytes = data.Records.Length;
             var place = $"{fetch}, partition {partition} from {_offsets[partition]} within {_partitionLimits[partition]}";
             Assert.True(data.ErrorCode == ErrorCode.None, $"{place}: {data.ErrorCode}");
             if (bytes > 0)

@@ -41,7 +41,8 @@ public sealed class Workload
 
     public Workload(Shape shape, int seed)
     {
-        (Shape, Seed) = (shape, seed);
+        Shape = shape;
+        Seed = seed;
         _random = new Random((seed * 100) + (int)shape);
         _letters = _random.GetString("abcdefghijklmnopqrstuvwxyz", 2 * SegmentBytes);
         Partitions = shape != Shape.Wide ? 2 : seed % 2 == 0 ? 64 : 20;

@@ -34,7 +34,8 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
         Assert.Equal(kafka.Segments, milena.Segments);
         for (var run = 0; run < 4; run++)
         {
-            var (committed, inSession) = (run % 2 == 1, run >= 2);
+            var committed = run % 2 == 1;
+            var inSession = run >= 2;
             var expected = new WireConsumer(kafka, (seed * 4) + run, committed, inSession);
             var actual = new WireConsumer(milena, (seed * 4) + run, committed, inSession);
             Assert.Equal(kafka.Records(committed), expected.ReadAll(brokers.KafkaPort, FetchMaxBytes));

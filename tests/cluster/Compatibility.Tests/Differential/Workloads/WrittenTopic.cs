@@ -23,7 +23,9 @@ public sealed class WrittenTopic
     public WrittenTopic(Workload workload, int port, string data, bool hasTier)
     {
         using var session = new Session("127.0.0.1", port);
-        (Workload, _session, _data) = (workload, session, data);
+        Workload = workload;
+        _session = session;
+        _data = data;
         EndOffsets = new long[workload.Partitions];
         var isTiered = hasTier && workload.Shape == Shape.Tiered;
         (string, string)[] tier = isTiered ? [("remote.storage.enable", "true")] : [];

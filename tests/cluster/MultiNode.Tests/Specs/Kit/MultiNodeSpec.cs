@@ -22,7 +22,11 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     private RoleName? _leader;
 
     protected MultiNodeSpec(params RoleName[] roles)
-        : base(QuietSystem.LongTimeouts) => (_roles, _barriers) = (roles, new BarrierCoordinator(roles));
+        : base(QuietSystem.LongTimeouts)
+    {
+        _roles = roles;
+        _barriers = new BarrierCoordinator(roles);
+    }
 
     /// <summary>The role that runs the calling code.</summary>
     protected RoleName Myself => _myself.Value ?? throw new InvalidOperationException($"Only the body of {nameof(RunSpecAsync)} has a role.");

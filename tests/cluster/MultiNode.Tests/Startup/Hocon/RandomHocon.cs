@@ -23,7 +23,8 @@ internal sealed class RandomHocon(int seed)
         {
             for (var left = _random.Next(1, 5); left > 0; left--)
             {
-                var (number, start) = (count++, text.Length);
+                var number = count++;
+                var start = text.Length;
                 var key = Pick($"k{number}", $"k{number}.sub-key");
                 text.Append(Pick(key, $"\"{key}\""));
                 if (depth < 3 && _random.Next(3) == 0)
@@ -54,7 +55,8 @@ internal sealed class RandomHocon(int seed)
     /// <param name="root">The first letter of the block's path; null for the whole file.</param>
     public string Tangled(char? root = null, int depth = 0) => string.Concat(Enumerable.Range(0, _random.Next(1, 5)).Select(_ =>
     {
-        var (isBlock, extends) = (depth < 2 && _random.Next(3) == 0, seed % 2 == 0);
+        var isBlock = depth < 2 && _random.Next(3) == 0;
+        var extends = seed % 2 == 0;
         var path = isBlock ? Pick("a", "b", "c", "a.b") : Pick("A", "B", "a.A", "b.A");
         var first = root ?? path[0];
         var other = (char)_random.Next(Math.Max(first + 1, 'a'), 'e');

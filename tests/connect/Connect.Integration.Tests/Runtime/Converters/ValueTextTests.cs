@@ -70,7 +70,8 @@ public sealed class ValueTextTests
     [Fact]
     public void Hostile_texts_stay_texts()
     {
-        var (deep, wide) = (new string('[', 1_000_000), new string('9', 1_000_000));
+        var deep = new string('[', 1_000_000);
+        var wide = new string('9', 1_000_000);
 
         Assert.Equal(deep, ValueText.Read(deep).Value);
         Assert.Equal(wide, ValueText.Read(wide).Value);

@@ -53,7 +53,8 @@ internal static class RecordComparison
                 continue;
             }
 
-            var (sink, letters) = ((string)pipeline["sink"]!, (int?)pipeline["letters"] ?? 0);
+            var sink = (string)pipeline["sink"]!;
+            var letters = (int?)pipeline["letters"] ?? 0;
             await rest.RunAsync($"LINES {sink}.txt {pipeline["records"]!.AsArray().Count - letters}");
             written.Add($"{sink}:\n{await File.ReadAllTextAsync(Path.Combine(folder, $"{sink}.txt"))}{(letters > 0 ? await ReadAsync(client, "letters", letters) : "")}");
         }

@@ -81,6 +81,13 @@ public sealed class Hungry : Transform
     {
     }
 
-    public override ConnectRecord? Apply(ConnectRecord record) =>
-        Failed.TryAdd(record.Topic, true) ? throw new DataException("The record cannot be changed.", new InsufficientMemoryException()) : record;
+    public override ConnectRecord? Apply(ConnectRecord record)
+    {
+        if (Failed.TryAdd(record.Topic, true))
+        {
+            throw new DataException("The record cannot be changed.", new InsufficientMemoryException());
+        }
+
+        return record;
+    }
 }

@@ -33,7 +33,8 @@ public sealed class TaskKillTests : IAsyncLifetime
     [Fact]
     public async Task Each_record_arrives_once_whatever_the_step_at_which_a_task_is_killed()
     {
-        var (count, killed) = (0, 0);
+        var count = 0;
+        var killed = 0;
         foreach (var arrives in new[] { false, true })
         {
             for (var (steps, hasDied) = (0, true); hasDied && steps <= MaxSteps; steps++)

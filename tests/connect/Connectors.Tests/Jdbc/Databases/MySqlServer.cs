@@ -20,7 +20,8 @@ internal sealed class MySqlServer : IDisposable
     public MySqlServer(string kind, params string[] options)
     {
         Skip.IfNot(File.Exists(kind == "mysql" ? MySql : MariaDb), kind == "mysql" ? ServerProcess.Missing("MySQL") : "mariadb-server is missing");
-        (_kind, _data) = (kind, Directory.CreateTempSubdirectory("milena-mysql-").FullName);
+        _kind = kind;
+        _data = Directory.CreateTempSubdirectory("milena-mysql-").FullName;
         // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are crashes.
         string[] common = ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
         PostgreSqlServer.Run(

@@ -97,7 +97,8 @@ public sealed class TestDatabase(string kind, string url)
         foreach (var statement in statements)
         {
             using var command = connection.CreateCommand();
-            (command.CommandText, command.Transaction) = (statement, transaction);
+            command.CommandText = statement;
+            command.Transaction = transaction;
             command.CommandTimeout = (int)Wait.Timeout.TotalSeconds;
             command.ExecuteNonQuery();
         }

@@ -77,6 +77,14 @@ public sealed class RecordDisplayTests
             string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
             Healthy().RegisterAsync(subject, schema, normalize, cancellation);
 
-        private MemoryRegistry Healthy() => Error is { } code ? throw new RegistryException(code, "The registry is not well.") : Inner;
+        private MemoryRegistry Healthy()
+        {
+            if (Error is { } code)
+            {
+                throw new RegistryException(code, "The registry is not well.");
+            }
+
+            return Inner;
+        }
     }
 }

@@ -11,7 +11,8 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
     public async Task An_instance_goes_on_committing_when_another_one_has_got_some_of_its_partitions()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
-        var (topic, group) = (await milena.Broker.NewTopicAsync(partitions: 2), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync(partitions: 2);
+        var group = RestV2.NewName("group");
         for (var partition = 0; partition < 2; partition++)
         {
             (await rest.PostAsync($"/topics/{topic}/partitions/{partition}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json)).Expect(200);
@@ -34,7 +35,8 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
     public async Task After_another_subscription_no_record_of_the_old_one_comes()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        var (old, next) = (await milena.Broker.NewTopicAsync(), await milena.Broker.NewTopicAsync());
+        var old = await milena.Broker.NewTopicAsync();
+        var next = await milena.Broker.NewTopicAsync();
         await rest.SendAsync(old, "1", "2", "3");
         await rest.SendAsync(next, "9");
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), old);

@@ -64,7 +64,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     public async Task Other_schemas_are_written_and_read_as_well(string format, string schema)
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        var (topic, type) = (await milena.Broker.NewTopicAsync(), $"application/vnd.kafka.{format}.v2+json");
+        var topic = await milena.Broker.NewTopicAsync();
+        var type = $"application/vnd.kafka.{format}.v2+json";
         var body = new JsonObject { ["value_schema"] = schema, ["records"] = RestV2.Parse("""[{"value":{"a":5}}]""") };
         Assert.Equal(1, (int)(await rest.PostAsync($"/topics/{topic}", body, type)).Expect(200)["value_schema_id"]!);
         body["records"] = RestV2.Parse("""[{"value":{"a":"five"}}]""");
@@ -118,7 +119,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     public async Task Offsets_are_committed_by_hand()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync();
+        var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0", "1", "2");
         var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":"false"}""");
         await rest.ReadAsync(instance, 3);
@@ -140,7 +142,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     public async Task A_deleted_instance_leaves_its_place_to_the_next_one()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync();
+        var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0", "1");
         var first = await rest.SubscribeAsync(group, topic);
         Assert.Equal(2, (await rest.ReadAsync(first, 2)).Count);

@@ -44,7 +44,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     public async Task A_read_does_not_wait_longer_than_it_may_for_a_group_without_a_partition_left()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync();
+        var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "1");
         await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1);
         var second = await rest.SubscribeAsync(group, topic);
@@ -56,7 +57,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     public async Task An_instance_without_requests_does_not_hold_up_its_group()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
-        var (topic, group) = (await milena.Broker.NewTopicAsync(partitions: 2), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync(partitions: 2);
+        var group = RestV2.NewName("group");
         var idle = await rest.SubscribeAsync(group, topic);
         await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{idle}/records?timeout=100")).Status == 200
@@ -77,7 +79,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     public async Task A_rebalance_repeats_and_loses_nothing()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
-        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync();
+        var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0", "1", "2", "3");
         var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":false}""");
         Assert.Equal(["0", "1"], (await rest.ReadAsync(instance, 2, query: "?max_bytes=2")).Values());
@@ -96,7 +99,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     {
         var options = new RestOptions { Time = milena.Broker.Clock, InstanceTimeout = TimeSpan.FromSeconds(20) };
         await using var rest = await RestInTest.StartAsync(milena.Broker, options);
-        var (topic, group) = (await milena.Broker.NewTopicAsync(), RestV2.NewName("group"));
+        var topic = await milena.Broker.NewTopicAsync();
+        var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0");
         var instance = await rest.SubscribeAsync(group, topic);
         await rest.ReadAsync(instance, 1);

@@ -15,7 +15,8 @@ public sealed class GroupReadTests
         await using var broker = await MilenaTestBroker.StartAsync();
         await using var cluster = await ClusterInTest.StartAsync(broker, new RestOptions { Time = broker.Clock });
         var topic = await cluster.CreateTopicAsync();
-        var (group, admin) = ($"g-{topic}", cluster.Rest.Client.Admin);
+        var group = $"g-{topic}";
+        var admin = cluster.Rest.Client.Admin;
         var url = new Uri($"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?group={group}&from=beginning&limit={count}&timeout=300000");
         using var hangingUp = new CancellationTokenSource();
         await cluster.Rest.Client.SendAsync(topic, "k", "0");

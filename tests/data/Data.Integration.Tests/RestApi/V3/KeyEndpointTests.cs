@@ -120,7 +120,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     {
         var records = Enumerable.Range(0, 1200).Select(i => $$$"""{"value":{"type":"JSON","data":{{{i}}}}}""");
         (await PostAsync("key=a", $"[{string.Join(',', records)}]")).Body.Expect(200);
-        var (values, pages) = (new List<int>(), 0);
+        var values = new List<int>();
+        var pages = 0;
         for (long? next = 100; next is not null; pages++)
         {
             var page = (await GetAsync($"key=a&from={next}")).Body.Expect(200);

@@ -22,7 +22,8 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
         }
 
         await Node.SchemaAsync(cell);
-        var (results, file) = (new object?[rows.Count], Path.Combine(Node.Folder, $"{cell.Topic}.txt"));
+        var results = new object?[rows.Count];
+        var file = Path.Combine(Node.Folder, $"{cell.Topic}.txt");
         // Nothing of a file with a faulty line is sent, so the file is sent again without that line.
         for (var left = Enumerable.Range(0, rows.Count).ToList(); left.Count > 0;)
         {

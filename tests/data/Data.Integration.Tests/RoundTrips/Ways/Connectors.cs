@@ -51,7 +51,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
         var results = new List<object?>();
         foreach (var row in rows)
         {
-            var (name, draft) = ($"{results.Count}.{ending}", Path.Combine(folder, "draft.tmp"));
+            var name = $"{results.Count}.{ending}";
+            var draft = Path.Combine(folder, "draft.tmp");
             File.WriteAllBytes(draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.LineOf(row.Row)}\n" : Trees.Json(row.Row)));
             File.SetLastWriteTimeUtc(draft, DateTime.UtcNow.AddHours(-1));
             File.Move(draft, Path.Combine(folder, name));

@@ -58,7 +58,9 @@ internal sealed class Serializers(TestNode node) : Way(node)
 
     public async Task<object?> WriteTypedAsync<T>(Cell cell, T value)
     {
-        var (serde, part, bytes) = (SerdeOf<T>(cell), new RecordPart(cell.Topic, isKey: false), new ArrayBufferWriter<byte>());
+        var serde = SerdeOf<T>(cell);
+        var part = new RecordPart(cell.Topic, isKey: false);
+        var bytes = new ArrayBufferWriter<byte>();
         if (serde is IRecordSerde<T> ofRecord)
         {
             await ofRecord.PrepareToWriteAsync(value, part);

@@ -117,7 +117,8 @@ internal static class Backlogs
     public static async Task ReplayAsync(
         MilenaClient own, MilenaClient source, string topic, bool hasEpochs = true, string? gapsError = null, long? until = null)
     {
-        var (tail, pace) = (new SourceTail(0), new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System));
+        var tail = new SourceTail(0);
+        var pace = new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System);
         var end = until ?? await EndOfAsync(own, topic);
         var start = (await own.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset!.Value;
         var stableEnd = await EndOfAsync(own, topic, stable: true);
@@ -125,7 +126,8 @@ internal static class Backlogs
         await Wait.UntilAsync(
             async () =>
             {
-                var (link, log) = (await LinkAsync(source, topic), new LocalLogReader(await LinkAsync(own, topic), start, stableEnd));
+                var link = await LinkAsync(source, topic);
+                var log = new LocalLogReader(await LinkAsync(own, topic), start, stableEnd);
                 var transactions = new SourceTransactions(source.Admin, link, hasEpochs);
                 pace.BeginTurn();
                 try

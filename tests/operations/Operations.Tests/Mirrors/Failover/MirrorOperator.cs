@@ -71,7 +71,8 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
             return;
         }
 
-        var (source, target) = (deployment.Source, deployment.Target!);
+        var source = deployment.Source;
+        var target = deployment.Target!;
         await target.RunRoundAsync(Name);
         foreach (var topic in (await deployment.ListTopicsAsync(source)).Where(topic => !Link.Limits(topic.Id)))
         {
@@ -136,9 +137,12 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
             // A partition that has stopped for good names this command.
             var errors = (await DescribeTopicsAsync()).Where(described => described.State == MirrorState.Following)
                 .SelectMany(described => described.Partitions).Select(partition => partition.Error);
-            return errors.FirstOrDefault(error => error?.Contains("milena mirror resume", StringComparison.Ordinal) == true) is { } stopped
-                ? throw new InvalidOperationException($"A partition has stopped: {stopped}")
-                : false;
+            if (errors.FirstOrDefault(error => error?.Contains("milena mirror resume", StringComparison.Ordinal) == true) is { } stopped)
+            {
+                throw new InvalidOperationException($"A partition has stopped: {stopped}");
+            }
+
+            return false;
         },
         () => string.Join(", ", ends),
         expected: "the copy reaches these ends");

@@ -54,11 +54,13 @@ internal sealed class PlanGenerator
         {
             case Phase.Following when OneIn(2):
                 Add("Switch");
-                (_phase, _canGoBack) = (Phase.Switched, true);
+                _phase = Phase.Switched;
+                _canGoBack = true;
                 break;
             case Phase.Following:
                 AddForcedSwitch();
-                (_phase, _canGoBack) = (Phase.Switched, false);
+                _phase = Phase.Switched;
+                _canGoBack = false;
                 break;
             case Phase.Switched when _canGoBack && !OneIn(5):
                 Add("Back");
@@ -70,7 +72,8 @@ internal sealed class PlanGenerator
                 break;
             case Phase.Returning:
                 Add("Sync", "Force");
-                (_phase, _canGoBack) = (Phase.Switched, false);
+                _phase = Phase.Switched;
+                _canGoBack = false;
                 break;
             case Phase.Switched:
                 Add("Stop");
@@ -78,7 +81,8 @@ internal sealed class PlanGenerator
                 break;
             default:
                 Add("Mirror");
-                (_phase, _isSourceKafka) = (Phase.Following, false);
+                _phase = Phase.Following;
+                _isSourceKafka = false;
                 break;
         }
     }
@@ -174,7 +178,8 @@ internal sealed class PlanGenerator
     private void AddOverlappingTransactions()
     {
         var topic = _inputs.Contains(Names.Stock) ? Names.Stock : Any(_inputs);
-        var (first, second) = (Names.TransactionalProducers[0], Names.TransactionalProducers[1]);
+        var first = Names.TransactionalProducers[0];
+        var second = Names.TransactionalProducers[1];
         Add(Write(first, topic), Write(second, topic), $"{Any(["Commit", "Abort", "Abort"])} {first}");
         AddOneIn(1, _phase != Phase.Stopped, "Sync");
         AddOneIn(1, topic == Names.Stock, "Compact");

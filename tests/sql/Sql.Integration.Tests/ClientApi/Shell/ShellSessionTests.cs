@@ -118,8 +118,9 @@ public sealed class ShellSessionTests : ShellTest
         var folder = Directory.CreateTempSubdirectory("milena-sql-");
         try
         {
-            var (script, inner, spool) = (
-                Path.Combine(folder.FullName, "a.sql"), Path.Combine(folder.FullName, "b's.sql"), Path.Combine(folder.FullName, "spool"));
+            var script = Path.Combine(folder.FullName, "a.sql");
+            var inner = Path.Combine(folder.FullName, "b's.sql");
+            var spool = Path.Combine(folder.FullName, "spool");
             await File.WriteAllTextAsync(inner, "output CSV\nSELECT *\n  FROM widgets;\nexit\nSELECT * FROM nothing;");
             await File.WriteAllTextAsync(
                 script,

@@ -40,7 +40,8 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
     {
         var dump = await PostgresInTest.RunAsync("", ProgramOf("pg_dump", isCurrent), option, $"postgresql://postgres@127.0.0.1:{catalog.Port}");
         using var newer = isCurrent ? new PostgreSqlServer(Path.Combine(ServerProcess.FindInstalled("postgresql")!, "bin")) : null;
-        var (port, database) = (newer?.Port ?? real.Port, $"dump_{Guid.NewGuid():N}");
+        var port = newer?.Port ?? real.Port;
+        var database = $"dump_{Guid.NewGuid():N}";
         await PostgresInTest.PsqlAsync(port, $"CREATE DATABASE {database};");
         Task<string> RunAsync(string script, string address) =>
             PostgresInTest.RunAsync(script, ProgramOf("psql", isCurrent), "-XqAt", "-v", "ON_ERROR_STOP=1", address);

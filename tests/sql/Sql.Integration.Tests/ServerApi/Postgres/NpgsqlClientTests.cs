@@ -180,7 +180,8 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         shop.AddRange(new Sale(1, "Oslo", 2.5m, day), new Sale(2, "Lima", 1, day.AddDays(1)), new Sale(3, "Oslo", 4, day.AddDays(2)));
         Assert.Equal(3, await shop.SaveChangesAsync());
 
-        var (sales, cities) = (shop.Set<Sale>().AsNoTracking(), new List<string> { "Oslo", "Rome" });
+        var sales = shop.Set<Sale>().AsNoTracking();
+        var cities = new List<string> { "Oslo", "Rome" };
         var sums = await sales.GroupBy(sale => sale.City).Select(city => new { city.Key, Sum = city.Sum(sale => sale.Amount), Count = city.Count() })
             .OrderByDescending(city => city.Sum).ToListAsync();
         Assert.Equal([("Oslo", 6.5m, 2), ("Lima", 1m, 1)], sums.Select(city => (city.Key, city.Sum, city.Count)));

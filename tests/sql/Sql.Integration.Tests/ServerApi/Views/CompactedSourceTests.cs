@@ -124,7 +124,8 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         Consumer<string, string> consumer, string topic, Predicate<ConsumedRecord<string, string>> isLast)
     {
         consumer.Assign(new Dictionary<Model.TopicPartition, long> { [new(topic, 0)] = 0 });
-        var (records, deadline) = (new List<ConsumedRecord<string, string>>(), Wait.Token());
+        var records = new List<ConsumedRecord<string, string>>();
+        var deadline = Wait.Token();
         while (!records.Exists(isLast))
         {
             records.AddRange(await consumer.NextBatchAsync(deadline));

@@ -61,7 +61,8 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
             REFRESH MATERIALIZED VIEW v;
             PAUSE ALL;
             """);
-        var (node, admin) = (await sql.NodeAsync(), sql.Client.Admin);
+        var node = await sql.NodeAsync();
+        var admin = sql.Client.Admin;
         var group = node.Options.GroupOf(node.Engine.Queries[0]);
         await sql.WhenAsync(() => admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
         if (lost == "offsets")

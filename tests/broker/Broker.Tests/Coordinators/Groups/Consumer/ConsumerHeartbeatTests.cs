@@ -31,7 +31,8 @@ public sealed class ConsumerHeartbeatTests
     [Fact]
     public void A_second_consumer_waits_until_the_first_has_given_its_share_up()
     {
-        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        var first = Consumer("m1");
+        var second = Consumer("m2");
         first.Heartbeat();
         first.Reconcile();
         first.Heartbeat();
@@ -66,7 +67,8 @@ public sealed class ConsumerHeartbeatTests
     [Fact]
     public void A_consumer_that_keeps_revoked_partitions_for_too_long_is_removed()
     {
-        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        var first = Consumer("m1");
+        var second = Consumer("m2");
         first.Heartbeat();
         first.Reconcile();
         second.Heartbeat();
@@ -97,7 +99,8 @@ public sealed class ConsumerHeartbeatTests
     [Fact]
     public void A_static_consumer_that_went_away_finds_its_share_under_a_new_id()
     {
-        var (first, second) = (Consumer("m1", "one"), Consumer("m2", "two"));
+        var first = Consumer("m1", "one");
+        var second = Consumer("m2", "two");
         Settle([first, second]);
         var share = first.Owned.ToHashSet();
         var epoch = _harness.Group("group").Generation;
@@ -123,7 +126,8 @@ public sealed class ConsumerHeartbeatTests
     public void A_regular_expression_follows_the_topics_that_come_and_go()
     {
         var consumer = Consumer("m1");
-        (consumer.Topics, consumer.Pattern) = ([], "orders-.*");
+        consumer.Topics = [];
+        consumer.Pattern = "orders-.*";
         Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
 
         _harness.Cluster = _harness.Cluster.WithTopic("orders-1", 3).WithTopic("my-orders-1", 5);
@@ -146,7 +150,8 @@ public sealed class ConsumerHeartbeatTests
     {
         _harness.Cluster = TestCluster.With(("order17", 1), ("a.b-c", 1), ("axb-c:", 1), ("ORDER", 1));
         var consumer = Consumer("m1");
-        (consumer.Topics, consumer.Pattern) = ([], pattern);
+        consumer.Topics = [];
+        consumer.Pattern = pattern;
         Assert.Equal([TestCluster.IdOf(matching)], consumer.Heartbeat().Assignment!.TopicPartitions.Select(topic => topic.TopicId));
     }
 
@@ -190,7 +195,8 @@ public sealed class ConsumerHeartbeatTests
     public void A_commit_of_an_older_epoch_counts_for_partitions_that_stayed()
     {
         _harness.TopicIds["a"] = TestCluster.IdOf("a");
-        var (first, second) = (Consumer("m1"), Consumer("m2"));
+        var first = Consumer("m1");
+        var second = Consumer("m2");
         Settle([first]);
         var epoch = first.Epoch;
         Settle([first, second]);

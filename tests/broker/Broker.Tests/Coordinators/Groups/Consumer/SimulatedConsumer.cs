@@ -108,13 +108,19 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     public void Restart(string newId)
     {
         Forget();
-        (Id, _highest) = (newId, 0);
+        Id = newId;
+        _highest = 0;
     }
 
     private void Forget()
     {
-        (IsMember, Epoch, _hasNews, _lostResponse, _hasSubscribed) = (false, 0, false, false, false);
-        (Owned, _target) = ([], []);
+        IsMember = false;
+        Epoch = 0;
+        _hasNews = false;
+        _lostResponse = false;
+        _hasSubscribed = false;
+        Owned = [];
+        _target = [];
     }
 
     private void Take(ConsumerGroupHeartbeatResponse response)
@@ -128,7 +134,11 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         }
 
         Assert.True(response.MemberEpoch >= _highest, $"EpochsOnlyGrow: {Id} had {_highest} and gets {response.MemberEpoch}.");
-        (IsMember, Epoch, _highest, _hasNews, _hasSubscribed) = (true, response.MemberEpoch, response.MemberEpoch, false, false);
+        IsMember = true;
+        Epoch = response.MemberEpoch;
+        _highest = response.MemberEpoch;
+        _hasNews = false;
+        _hasSubscribed = false;
         Interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
         if (response.Assignment is { } assignment)
         {

@@ -50,7 +50,8 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
             return response;
         }
 
-        (Epoch, _endpointEpoch) = (response.MemberEpoch, response.EndpointInformationEpoch);
+        Epoch = response.MemberEpoch;
+        _endpointEpoch = response.EndpointInformationEpoch;
         if (response.ActiveTasks is not null)
         {
             (Active, Standby) = (Names(response.ActiveTasks), Names(response.StandbyTasks!));
@@ -62,7 +63,12 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
     public void Leave() => Assert.Equal(ErrorCode.None, Beat(request => request.MemberEpoch = -1).ErrorCode);
 
     /// <summary>Drops all tasks; the next heartbeat joins.</summary>
-    public void Forget() => (Epoch, Active, Standby) = (0, [], []);
+    public void Forget()
+    {
+        Epoch = 0;
+        Active = [];
+        Standby = [];
+    }
 
     public StreamsGroupHeartbeatRequest Request()
     {

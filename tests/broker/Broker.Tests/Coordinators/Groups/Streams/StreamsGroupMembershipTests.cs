@@ -19,7 +19,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_task_goes_to_its_new_owner_only_after_the_former_has_given_it_up()
     {
-        var (one, two) = (Joined("one"), Joined("two"));
+        var one = Joined("one");
+        var two = Joined("two");
         Assert.Equal((4, 0), (one.Active.Length, two.Active.Length));
         one.Beat();
         Assert.Equal(["0_0", "0_1"], one.Active);
@@ -48,7 +49,8 @@ public sealed class StreamsGroupMembershipTests
             },
         };
         _harness.Cluster = _harness.Cluster.WithTopic("plain", 4);
-        var (one, two) = (Thread("one"), Thread("two"));
+        var one = Thread("one");
+        var two = Thread("two");
         Settle(one);
         Settle(one, two);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1"], one.Active);
@@ -59,7 +61,8 @@ public sealed class StreamsGroupMembershipTests
     public void The_first_members_wait_for_each_other()
     {
         _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.initial.rebalance.delay.ms", "3000");
-        var (one, two) = (new StreamThread(_harness, "one"), new StreamThread(_harness, "two"));
+        var one = new StreamThread(_harness, "one");
+        var two = new StreamThread(_harness, "two");
         Assert.Equal([StreamsStatus.AssignmentDelayed], StreamThread.StatusOf(one.Beat()));
         _harness.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(2_000, two.Beat().HeartbeatIntervalMs);
@@ -89,7 +92,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_member_that_keeps_revoked_tasks_is_removed_after_its_rebalance_timeout()
     {
-        var (one, two) = (Joined("one"), Joined("two"));
+        var one = Joined("one");
+        var two = Joined("two");
         one.Beat(isLost: true);
         _harness.FailOver();
         _harness.Advance(TimeSpan.FromSeconds(20));
@@ -101,7 +105,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_member_commits_with_an_older_epoch_only_for_tasks_that_it_had_then()
     {
-        var (one, two) = (Joined("one"), Joined("two"));
+        var one = Joined("one");
+        var two = Joined("two");
         Settle(one, two);
         var older = one.Epoch;
         two.Leave();
@@ -121,7 +126,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_request_to_shut_down_reaches_all_members_and_ends_with_the_last()
     {
-        var (one, two) = (Joined("one"), Joined("two"));
+        var one = Joined("one");
+        var two = Joined("two");
         one.Beat(request => (request.MemberEpoch, request.ShutdownApplication) = (-1, true));
         Assert.Equal([StreamsStatus.ShutdownApplication], StreamThread.StatusOf(two.Beat()));
         two.Leave();
@@ -131,7 +137,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void Members_learn_where_partitions_can_be_queried_when_that_changes()
     {
-        var (one, two) = (new StreamThread(_harness, "one") { Port = 1 }, new StreamThread(_harness, "two") { Port = 2 });
+        var one = new StreamThread(_harness, "one") { Port = 1 };
+        var two = new StreamThread(_harness, "two") { Port = 2 };
         Settle(one, two);
         _harness.FailOver();
         Assert.Null(one.Beat().PartitionsByUserEndpoint);
@@ -185,7 +192,8 @@ public sealed class StreamsGroupMembershipTests
         var members = Enumerable.Range(0, 6).Select(number => new StreamThread(_harness, $"m{number}", $"p{number % 3}")).ToArray();
         for (var step = 0; step < 250; step++)
         {
-            var (member, dice) = (members[random.Next(members.Length)], random.Next(100));
+            var member = members[random.Next(members.Length)];
+            var dice = random.Next(100);
             if (dice < 2)
             {
                 _harness.FailOver();

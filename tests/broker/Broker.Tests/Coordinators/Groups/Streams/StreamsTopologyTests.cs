@@ -111,7 +111,8 @@ public sealed class StreamsTopologyTests
     [Fact]
     public void The_topology_changes_only_while_the_group_is_empty()
     {
-        var (former, changed) = (Running("one", Reading("a")), Running("two", Reading("b")));
+        var former = Running("one", Reading("a"));
+        var changed = Running("two", Reading("b"));
         former.Beat();
         _harness.FailOver();
         Assert.Equal(ErrorCode.InvalidRequest, changed.Beat().ErrorCode);

@@ -71,8 +71,8 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
 
         var held = _takers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition).Contains(id)));
         var preferred = _takers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition)[0] == id));
-        var (replicas, leaders) = (
-            BalancePlanner.Tolerance(held.Values.Sum(), _takers.Count), BalancePlanner.Tolerance(preferred.Values.Sum(), _takers.Count));
+        var replicas = BalancePlanner.Tolerance(held.Values.Sum(), _takers.Count);
+        var leaders = BalancePlanner.Tolerance(preferred.Values.Sum(), _takers.Count);
         foreach (var (topic, index, partition) in _after.All().Where(entry => MayMove(entry.Topic, entry.Index, entry.Partition)))
         {
             foreach (var source in partition.Replicas.Where(_takers.Contains))

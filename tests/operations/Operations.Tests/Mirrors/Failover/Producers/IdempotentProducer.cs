@@ -30,7 +30,8 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
             var request = new InitProducerIdRequest { TransactionalId = null, ProducerId = -1, ProducerEpoch = -1 };
             var response = await Wait.UntilAsync(
                 () => RequestAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request), response => response.ErrorCode == ErrorCode.None);
-            (_id, _epoch) = (response.ProducerId, response.ProducerEpoch);
+            _id = response.ProducerId;
+            _epoch = response.ProducerEpoch;
             Ids.Add((response.ProducerId, $"instance {Ids.Count + 1} of {name}"));
         }
 
@@ -41,7 +42,8 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
             _sequences[batch[0].Partition] = _sequences.GetValueOrDefault(batch[0].Partition) + batch.Length;
             foreach (var (index, record) in batch.Index())
             {
-                (record.Offset, record.Outcome) = (response.BaseOffset + index, Outcome.Committed);
+                record.Offset = response.BaseOffset + index;
+                record.Outcome = Outcome.Committed;
             }
         }
 

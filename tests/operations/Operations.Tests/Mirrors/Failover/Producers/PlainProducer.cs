@@ -12,7 +12,9 @@ internal sealed class PlainProducer(Deployment deployment) : ModelProducer
     /// <summary>Sends records together, and notes their offsets.</summary>
     public static Task SendAsync(Producer producer, IEnumerable<SentRecord> records) => Task.WhenAll(records.Select(async record =>
     {
-        var (topic, partition, text) = (record.Partition.Topic, record.Partition.Partition, Serdes.For<string>());
+        var topic = record.Partition.Topic;
+        var partition = record.Partition.Partition;
+        var text = Serdes.For<string>();
         record.Offset = (await producer.SendAsync(topic, record.Key, record.Value, text, text, null, partition, record.Timestamp)).Offset;
     })).InTime("the producer gets its acknowledgements");
 
@@ -40,6 +42,7 @@ internal sealed class PlainProducer(Deployment deployment) : ModelProducer
     {
         await (_producer?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
-        (_producer, _client) = (null, null);
+        _producer = null;
+        _client = null;
     }
 }

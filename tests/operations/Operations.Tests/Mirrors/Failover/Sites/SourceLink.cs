@@ -29,7 +29,8 @@ internal sealed class SourceLink : IDisposable
     public SourceLink(int sourcePort)
     {
         _listener.Start();
-        (_sourcePort, _port) = (sourcePort, ((IPEndPoint)_listener.LocalEndpoint).Port);
+        _sourcePort = sourcePort;
+        _port = ((IPEndPoint)_listener.LocalEndpoint).Port;
         _ = AcceptAsync();
     }
 
@@ -88,7 +89,8 @@ internal sealed class SourceLink : IDisposable
 
     private async Task ForwardResponsesAsync(Stream from, Stream to, ConcurrentDictionary<int, short> fetchVersions)
     {
-        var (theirs, ours) = (Advertised(_sourcePort), Advertised(_port));
+        var theirs = Advertised(_sourcePort);
+        var ours = Advertised(_port);
         while (true)
         {
             var frame = await ReadFrameAsync(from);
