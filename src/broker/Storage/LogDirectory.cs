@@ -123,6 +123,13 @@ public sealed partial class LogDirectory : IDisposable
         if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteMarker(brokerEpoch);
     });
 
+    /// <summary>Whether this directory was empty at a start that lacked the other one. It may be the mount point of that disk.</summary>
+    public bool MayStandInFor(Guid directoryId) => _environment.Disk.FileExists(GetStandInMarkerPath(directoryId));
+
+    /// <summary>Makes <see cref="MayStandInFor"/> true at later starts too, when this directory has logs of its own.</summary>
+    public void MarkAsStandInFor(Guid directoryId) =>
+        Guarded(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
+
     /// <summary>Tries to write a file. A quota or a lack of inodes fills a disk that shows free bytes.</summary>
     public bool IsTooFullForFile()
     {
@@ -406,6 +413,8 @@ public sealed partial class LogDirectory : IDisposable
             .Select(_ => Task.Factory.StartNew(Work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
         if (failures.TryPeek(out var failure)) throw failure;
     }
+
+    private string GetStandInMarkerPath(Guid directoryId) => Path.Combine(FullPath, $"stands-in-for-{directoryId:N}");
 
     private void Guarded(Action action) => Guarded(() =>
     {

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Storage;
 
 namespace Milena.Replication;
 
@@ -28,6 +29,7 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
     /// <summary>Finds and logs the lost replicas. Call it after the logs are loaded.</summary>
     public IReadOnlyCollection<ReplicaId> Find()
     {
+        MarkPossibleMountPoints();
         var names = new List<TopicPartition>();
         var copied = new List<TopicPartition>();
         foreach (var topic in metadata.Current.TopicsById.Values)
@@ -95,10 +97,45 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             return true;
         }
 
-        // A disk that is not mounted shows as a directory without logs. If all directories have logs, an operator has moved the folder.
-        var mayBeUnmounted = assigned != DirectoryIds.Lost && directories.All.Any(directory => directory.Logs.Count == 0);
-        var mayLackTarget = mayBeUnmounted || directories.Failures.Any();
-        return !mayLackTarget || !IsLost(registration);
+        if (!IsLost(registration))
+        {
+            return true;
+        }
+
+        // If no directory can stand for the assigned one, an operator has moved the folder.
+        var mayBeUnmounted = assigned != DirectoryIds.Lost && directories.All.Any(directory => directory.MayStandInFor(assigned));
+        return !mayBeUnmounted && !directories.Failures.Any();
+    }
+
+    /// <summary>A disk that is not mounted shows as a directory without logs, but only until new partitions land there.</summary>
+    private void MarkPossibleMountPoints()
+    {
+        var emptyDirectories = directories.All.Where(directory => directory.Logs.Count == 0).ToList();
+        if (emptyDirectories.Count == 0)
+        {
+            return;
+        }
+
+        var missingIds = metadata.Current.TopicsById.Values
+            .SelectMany(topic => topic.Partitions)
+            .Where(registration => registration.Replicas.Contains(brokerId))
+            .Select(registration => registration.DirectoryOf(brokerId))
+            .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, DirectoryIds.Lost, .. directories.OnlineIds])
+            .ToList();
+        foreach (var directory in emptyDirectories.Where(directory => !directories.IsOffline(directory.FullPath)))
+        {
+            try
+            {
+                foreach (var missingId in missingIds.Where(id => !directory.MayStandInFor(id)))
+                {
+                    directory.MarkAsStandInFor(missingId);
+                }
+            }
+            catch (LogIOException) when (directories.IsOffline(directory.FullPath))
+            {
+                // The failure is reported. A failed directory gets no logs, and keeps old copies offline too.
+            }
+        }
     }
 
     private static string Named(List<TopicPartition> partitions) =>

@@ -119,6 +119,14 @@ public sealed class DirectoryFailureTests
         await Start(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
+        // The mount point gets a log, and no longer looks empty.
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, "newer", replicationFactor: 1).ErrorCode);
+        await cluster.UntilProducedAsync(1, "newer");
+        Assert.All(cluster[1].Replicas.LogDirectories.All, directory => Assert.NotEmpty(directory.Logs));
+        await cluster.StopAsync(1);
+        await Start(cluster, 1, 2);
+        Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
+
         await cluster.StopAsync(1);
         Directory.Move(target.FullPath, target.FullPath + "-stand-in");
         Directory.Move(target.FullPath + "-away", target.FullPath);
