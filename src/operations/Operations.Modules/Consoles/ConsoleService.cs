@@ -57,10 +57,12 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         var registry = AddressOf(RegistryModule.Port, RemoteSettings.RegistryUrl);
         var connect = AddressOf(ConnectModule.Port, RemoteSettings.ConnectUrl);
         var sql = AddressOf(SqlModule.Port, RemoteSettings.SqlUrl);
+        // The alerts of a node without a broker leave out the cluster, so its console runs the checks itself.
+        var alerts = Node.Broker is null ? null : Node.Find<AlertsService>();
         return new ClusterClients(Connect(transport, address, settings.IsReadOnly), registry, connect, sql)
         {
             Handler = HandlerFor(requester),
-            Judge = Node.Find<AlertsService>() is { } alerts ? alerts.GetHealthAsync : null,
+            Judge = alerts is null ? null : alerts.GetHealthAsync,
             Masks = settings.Masks?.For(requester.Principal),
             Rules = Node.Cluster.Authorizer is { } authorizer ? (authorizer, requester) : null,
             IsReadOnly = settings.IsReadOnly,

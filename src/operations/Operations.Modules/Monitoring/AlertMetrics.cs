@@ -1,12 +1,13 @@
 using Milena.Host.Metrics;
-using Milena.Metadata.Quorum;
+using Milena.Host.Modules;
 using Milena.Metrics;
 using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>The cluster's alerts. The quorum's leader reports them; other nodes report only that there is no leader.</summary>
-internal sealed class AlertMetrics(Func<QuorumStatus> quorum, AlertsService alerts) : IMetricsSource
+/// <remarks>A node without a broker reports the alerts of its connectors and queries.</remarks>
+internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts) : IMetricsSource
 {
     /// <summary>Thousands of groups can be late at once. The greatest dangers come first.</summary>
     private const int MaxAlerts = 500;
@@ -14,11 +15,11 @@ internal sealed class AlertMetrics(Func<QuorumStatus> quorum, AlertsService aler
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
     public Task RefreshAsync(CancellationToken cancellation) =>
-        quorum().Role == QuorumRole.Leader ? alerts.GetHealthAsync(Timeout, CancellationToken.None) : Task.CompletedTask;
+        cluster.ReportsForCluster ? alerts.GetHealthAsync(Timeout, CancellationToken.None) : Task.CompletedTask;
 
     public void Write(MetricsText text)
     {
-        var present = (quorum().Role == QuorumRole.Leader ? alerts.Present : alerts.OfNode).Take(MaxAlerts).ToList();
+        var present = (cluster.ReportsForCluster ? alerts.Present : alerts.OfNode).Take(MaxAlerts).ToList();
         text.Gauge("milena_alert", "1 for each thing that is wrong with the cluster.");
         present.ForEach(alert => text.Add(1, ("id", alert.Id), ("danger", alert.Finding.DangerName)));
         // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a new alert.

@@ -14,7 +14,8 @@ namespace Milena.Operations.Modules.Monitoring;
 /// Every node judges, so that all consoles show the same alerts and another node can take over. Only the quorum's leader sends the cluster's alerts.
 /// That the quorum has no leader, each node sends by itself.
 /// </remarks>
-public sealed class AlertsService(AlertSettings settings, NodeContext node, Func<QuorumStatus> quorum, TimeProvider time, ILogger log)
+/// <param name="quorum">Null on a node without a broker, which judges and reports only connectors and queries.</param>
+public sealed class AlertsService(AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
     : INodeService, IHealthCheck
 {
     private const int MaxWarnings = 20;
@@ -44,7 +45,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     {
         get
         {
-            _own.Enter(new Facts { QuorumLeader = quorum().HasLeaderContact ? null : -1 });
+            var lacksLeader = quorum is not null && !quorum().HasLeaderContact;
+            _own.Enter(new Facts { QuorumLeader = lacksLeader ? -1 : null });
             return _own.Present;
         }
     }
@@ -143,10 +145,28 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     /// <remarks>The client is made with the first look, so that a node that none asks loads none of this.</remarks>
     private async Task<Facts> ReadAsync(CancellationToken cancellation)
     {
+        if (quorum is null)
+        {
+            return await ReadWorkFactsAsync(cancellation);
+        }
+
         // Alerts need the same rights as metrics.
         _client ??= node.CreateClient(MetricsClient.Service);
         _hasClient = true;
         return await new FactsReader(_client, security: null).ReadAsync(machine: null, cancellation) with { QuorumLeader = null };
+    }
+
+    private async Task<Facts> ReadWorkFactsAsync(CancellationToken cancellation)
+    {
+        var reader = node.Get<WorkService>().Reader;
+        var connectors = await reader.ConnectorsAsync(cancellation);
+        var queries = await reader.QueriesAsync(cancellation);
+        return new Facts
+        {
+            At = time.GetUtcNow(),
+            Connectors = connectors.Select(ConnectorFacts.Of),
+            Queries = queries.Select(QueryFacts.Of),
+        };
     }
 
     private async Task WatchAsync()
@@ -156,7 +176,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         {
             _ = OfNode;
             await ReportAsync(_own, isTeller: true, watch.Slowdown);
-            var leads = quorum().Role == QuorumRole.Leader;
+            var leads = node.Cluster.ReportsForCluster;
             if (leads || round % watch.Slowdown == 0)
             {
                 var wasBlind = watch.Problem is not null;
@@ -167,7 +187,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
                 }
             }
 
-            await ReportAsync(_cluster, leads && quorum().Role == QuorumRole.Leader, watch.Slowdown);
+            await ReportAsync(_cluster, leads && node.Cluster.ReportsForCluster, watch.Slowdown);
             await timer.WaitForNextTickAsync(_stopping.Token);
         }
 

@@ -6,32 +6,25 @@ using Milena.Host.Modules;
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>Alerts, the reports behind <c>milena doctor</c>, and the metrics of the whole cluster.</summary>
-/// <remarks>A node without the broker role has only the metrics of its connectors and queries.</remarks>
+/// <remarks>A node without the broker role has only the alerts and metrics of its connectors and queries.</remarks>
 public sealed class MonitoringModule : NodeModule
 {
     public override IReadOnlyList<string> Keys => AlertSettings.Keys;
 
-    public override object ReadSettings(GivenSettings given)
-    {
-        var settings = AlertSettings.Read(given.Own);
-        if (settings.Webhook is not null && !given.HasBroker)
-        {
-            throw new StartupException($"{AlertSettings.WebhookKey} needs the role 'broker': the brokers send the alerts of a cluster.");
-        }
-
-        return settings;
-    }
+    public override object ReadSettings(GivenSettings given) => AlertSettings.Read(given.Own);
 
     public override void AddTo(NodeContext node)
     {
         var work = node.Add(new WorkService(node));
         node.Add(new WorkMetrics(node.Cluster, work));
+        var settings = node.Configuration.SettingsOf<AlertSettings>();
         if (node.Broker is not { } broker)
         {
+            var workAlerts = node.Add(new AlertsService(settings, node, quorum: null, node.Time, node.Log));
+            node.Add(new AlertMetrics(node.Cluster, workAlerts));
             return;
         }
 
-        var settings = node.Configuration.SettingsOf<AlertSettings>();
         var usage = node.Add(new UsageRecorder(broker.Replicas.Traffic.All, node.Log));
         node.Add(new NodeReporter(
             () => broker.CertificateEnds, broker.Replicas, () => broker.Quorum, work, settings.Limits, usage, node.Find<SchedulerService>()));
@@ -47,6 +40,6 @@ public sealed class MonitoringModule : NodeModule
         var client = node.Add(new MetricsClient(node));
         node.Add(new ClusterMetrics(broker.Metadata, () => broker.Quorum, () => client.Current, node.Time));
         node.Add(new MirrorMetrics(broker.Metadata, () => broker.Quorum, () => client.Current));
-        node.Add(new AlertMetrics(() => broker.Quorum, alerts));
+        node.Add(new AlertMetrics(node.Cluster, alerts));
     }
 }

@@ -1,7 +1,12 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Http.Json;
 using System.Text;
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Client;
+using Milena.Connect.Modules;
 using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
@@ -26,7 +31,6 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("would serve nothing", "--registry-listen", "none")]
     [InlineData("authorizer.class.name needs", "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
     [InlineData("milena.audit.topic needs", "--set", "milena.audit.topic=audit")]
-    [InlineData("milena.alerts.webhook.url needs", "--set", "milena.alerts.webhook.url=http://127.0.0.1:1/")]
     [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
     [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
     [InlineData("cannot be read", "--client-config", "missing.properties")]
@@ -116,6 +120,34 @@ public sealed class RemoteClusterTests : IDisposable
         Assert.Contains("refuses this node's credentials", error.Message, StringComparison.Ordinal);
         await using var node = await StartAsync(cluster, Login("right"));
         Assert.Empty(node.Health.NotReady());
+    }
+
+    [Fact]
+    public async Task A_node_sends_the_alerts_of_its_connectors()
+    {
+        var alerts = Channel.CreateUnbounded<JsonNode>();
+        await using var receiver = await MockHttpServer.StartAsync(
+            async context => alerts.Writer.TryWrite((await JsonNode.ParseAsync(context.Request.Body))!));
+        await using var cluster = await InProcessCluster.StartedAsync(1, "--set", "offsets.topic.num.partitions=1");
+        await using var client = cluster[1].CreateClient();
+        await client.SendAsync<string, string>("orders", null, "no JSON");
+        await using var node = await StartAsync(
+            cluster, "--roles", "connect", "--connect-listen", "127.0.0.1:0", "--data", Path.Combine(_folder.FullName, "data"),
+            "--set", $"milena.alerts.webhook.url={receiver.Address}",
+            "--set", "milena.alerts.interval-ms=200", "--set", "milena.alerts.hold-ms=0");
+
+        using var http = new HttpClient { BaseAddress = node.AddressOf(ConnectModule.Port) };
+        using var response = await http.PutAsJsonAsync("connectors/archive/config", new Dictionary<string, string>
+        {
+            ["connector.class"] = "FileStreamSink",
+            ["topics"] = "orders",
+            ["file"] = Path.Combine(_folder.FullName, "archive.txt"),
+            ["value.converter"] = "JsonConverter",
+        });
+        Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+
+        var alert = await alerts.Reader.ReadAllAsync(Wait.Token()).FirstAsync(sent => (string?)sent["id"] == "FailedConnectors archive");
+        Assert.Equal("firing", (string?)alert["status"]);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
