@@ -1,4 +1,4 @@
-"""Divides the tests into jobs. A job is one "dotnet test" of one project."""
+"""Divides the tests into jobs. A job is one "dotnet test"."""
 import sys
 import tomllib
 from dataclasses import dataclass
@@ -36,15 +36,34 @@ class Job:
     variables: dict
     filter: str = ''
 
-    @property
-    def assembly(self):
-        return PROJECT_FOLDERS[self.project] / f'bin/Release/net10.0/Milena.{self.project}.dll'
+    def build_arguments(self):
+        assembly = PROJECT_FOLDERS[self.project] / f'bin/Release/net10.0/Milena.{self.project}.dll'
+        arguments = [assembly, '--logger', f'trx;LogFileName={self.name}.trx']
+        if self.filter:
+            arguments += ['--filter', self.filter]
+        return arguments
+
+
+@dataclass
+class SolutionJob:
+    """The README's test command. It loads the whole solution, which takes too long to repeat for each project."""
+    name: str
+    projects: list
+    variables: dict
+
+    def build_arguments(self):
+        return [
+            ROOT / 'Cluster.sln', '-c', 'Release', '--no-build', '-m:1', f"-p:MilenaTests={'+'.join(self.projects)}",
+            '--logger', f'trx;LogFilePrefix={self.name}',
+        ]
 
 
 def plan_full_run():
-    projects = [project for project in LONGEST_FIRST if project in PROJECT_FOLDERS]
-    projects += [project for project in PROJECT_FOLDERS if project not in LONGEST_FIRST]
-    jobs = [Job(project, project, {'PROFILE': 'full', **CHEAPER_JIT}) for project in projects]
+    variables = {'PROFILE': 'full', **CHEAPER_JIT}
+    jobs = [Job(project, project, variables) for project in LONGEST_FIRST if project in PROJECT_FOLDERS]
+    short_projects = [project for project in PROJECT_FOLDERS if project not in LONGEST_FIRST]
+    # Together they take as long as a project in the middle of the list.
+    jobs.insert(len(jobs) // 2, SolutionJob('short-projects', short_projects, variables))
     return jobs + plan_disk_rules(SELECTED_DISK_TESTS)
 
 

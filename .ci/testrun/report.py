@@ -54,11 +54,13 @@ def print_report(folder, profile, waived):
 
 
 def read_results(file):
+    # A job of several projects leaves a file NAME_FRAMEWORK_TIME.trx for each.
+    job = file.stem.partition('_')[0]
     for element in ElementTree.parse(file).iterfind('.//{*}UnitTestResult'):
         hours, minutes, seconds = map(float, element.get('duration', '0:0:0').split(':'))
         duration = hours * 3600 + minutes * 60 + seconds
         message = element.findtext('.//{*}Message', '').strip()
-        yield Result(file.stem, element.get('testName'), element.get('outcome'), message, duration)
+        yield Result(job, element.get('testName'), element.get('outcome'), message, duration)
 
 
 def read_table(file):

@@ -1,4 +1,4 @@
-"""Runs jobs side by side. Each leaves NAME.log, NAME.trx and a line in jobs.tsv."""
+"""Runs jobs side by side. Each leaves NAME.log, NAME*.trx and a line in jobs.tsv."""
 import os
 import subprocess
 import time
@@ -19,13 +19,11 @@ def run_jobs(jobs, results):
 
 
 def build_command(job, results):
-    command = [
-        'dotnet', 'test', job.assembly, '--results-directory', results, '--logger', f'trx;LogFileName={job.name}.trx',
+    return [
+        'dotnet', 'test', *job.build_arguments(), '--results-directory', results,
         '--blame-hang-timeout', HANG_TIMEOUTS[job.variables['PROFILE']], '--blame-hang-dump-type', 'none',
+        '--', 'RunConfiguration.TreatNoTestsAsError=true',
     ]
-    if job.filter:
-        command += ['--filter', job.filter]
-    return command + ['--', 'RunConfiguration.TreatNoTestsAsError=true']
 
 
 def run_job(job, results):

@@ -105,7 +105,12 @@ def matches_filter(test_filter, test):
 
 class PlanTests(unittest.TestCase):
     def test_the_full_run_has_each_project_once(self):
-        projects = [job.project for job in plan.plan_full_run() if not job.filter]
+        projects = []
+        for job in plan.plan_full_run():
+            if isinstance(job, plan.SolutionJob):
+                projects += job.projects
+            elif not job.filter:
+                projects.append(job.project)
         self.assertCountEqual(plan.PROJECT_FOLDERS, projects)
 
     def test_each_test_is_in_one_nightly_part(self):
