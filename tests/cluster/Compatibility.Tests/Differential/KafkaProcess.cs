@@ -13,18 +13,33 @@ public sealed class KafkaProcess : IDisposable
     public const string LongSession = "broker.session.timeout.ms=600000";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kafka-").FullName;
+    private readonly int _controllerPort;
     private RunningProgram _process;
 
     public KafkaProcess(params string[] settings)
+        : this(first: null, settings)
+    {
+    }
+
+    private KafkaProcess(KafkaProcess? first, string[] settings)
     {
         Port = FreePorts.One();
-        var controller = FreePorts.One();
+        _controllerPort = first?._controllerPort ?? FreePorts.One();
+        var listeners = $"listeners=PLAINTEXT://127.0.0.1:{Port}";
+        string[] identity = ["process.roles=broker", "node.id=2", listeners];
+        var quorumOption = "--no-initial-controllers";
+        if (first is null)
+        {
+            identity = ["process.roles=broker,controller", "node.id=1", $"{listeners},CONTROLLER://127.0.0.1:{_controllerPort}"];
+            // A quorum whose voters can be changed, as Milena's are.
+            quorumOption = "--standalone";
+        }
+
         File.WriteAllLines(
             Properties,
             [
-                "process.roles=broker,controller", "node.id=1", $"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
+                .. identity, $"controller.quorum.bootstrap.servers=127.0.0.1:{_controllerPort}",
                 "controller.listener.names=CONTROLLER",
-                $"listeners=PLAINTEXT://127.0.0.1:{Port},CONTROLLER://127.0.0.1:{controller}",
                 "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT", $"log.dirs={_folder}/data",
                 "offsets.topic.replication.factor=1",
                 "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
@@ -33,8 +48,7 @@ public sealed class KafkaProcess : IDisposable
                 "log.cleaner.dedupe.buffer.size=8388608",
                 .. settings,
             ]);
-        // Standalone: a quorum whose voters can be changed, as Milena's are.
-        RunTool("kafka.tools.StorageTool", "format", "--standalone", "-t", ClusterId, "-c", Properties);
+        RunTool("kafka.tools.StorageTool", "format", quorumOption, "-t", ClusterId, "-c", Properties);
         _process = Start();
         Wait.Until(Responds);
     }
@@ -49,6 +63,9 @@ public sealed class KafkaProcess : IDisposable
     public string Data => Path.Combine(_folder, "data");
 
     private string Properties => Path.Combine(_folder, "server.properties");
+
+    /// <summary>Starts broker 2 of this broker's cluster.</summary>
+    public KafkaProcess StartSecondBroker() => new(first: this, []);
 
     /// <summary>As <c>kill -9</c>, and a start with the same data.</summary>
     public void Restart()
