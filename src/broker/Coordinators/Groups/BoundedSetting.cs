@@ -12,17 +12,28 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
         new(settings.GetInt(defaultName), settings.GetInt(minName), settings.GetInt(maxName));
 
     /// <summary>This setting with the default that is set at run time, if there is one.</summary>
-    public BoundedSetting InForce(string brokerSetting, int brokerId, MetadataImage cluster) =>
-        ConfigResolver.DynamicValue(cluster, brokerId, brokerSetting) is { } text
-            ? this with { Default = int.Parse(text, CultureInfo.InvariantCulture) }
-            : this;
+    public BoundedSetting InForce(string brokerSetting, int brokerId, MetadataImage cluster)
+    {
+        if (ConfigResolver.DynamicValue(cluster, brokerId, brokerSetting) is not { } text)
+        {
+            return this;
+        }
+
+        return this with { Default = int.Parse(text, CultureInfo.InvariantCulture) };
+    }
 
     /// <summary>The value that <c>kafka-configs</c> has set for the group, clamped to the bounds, which may have changed since.</summary>
-    public int Of(string name, string groupId, MetadataImage cluster) =>
-        cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId)).TryGetValue(name, out var text)
-            && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var own)
-            ? Math.Max(Min, Math.Min(Max, own))
-            : Default;
+    public int Of(string name, string groupId, MetadataImage cluster)
+    {
+        var groupConfig = cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId));
+        if (groupConfig.TryGetValue(name, out var text)
+            && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var groupValue))
+        {
+            return Math.Max(Min, Math.Min(Max, groupValue));
+        }
+
+        return Default;
+    }
 
     /// <summary>As <see cref="Of"/>, for a setting in milliseconds.</summary>
     public TimeSpan TimeOf(string name, string groupId, MetadataImage cluster) => TimeSpan.FromMilliseconds(Of(name, groupId, cluster));

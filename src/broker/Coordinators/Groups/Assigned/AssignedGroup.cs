@@ -83,11 +83,11 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
         }
     }
 
-    private void Count(TMember member, int by)
+    private void Count(TMember member, int delta)
     {
         foreach (var topic in TopicsOf(member))
         {
-            var count = _subscribers.GetValueOrDefault(topic) + by;
+            var count = _subscribers.GetValueOrDefault(topic) + delta;
             if (count == 0)
             {
                 _subscribers.Remove(topic);

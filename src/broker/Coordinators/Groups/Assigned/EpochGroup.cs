@@ -80,17 +80,35 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
             Unconfirmed.Remove(member.Id);
         }
 
-        return epoch == 0 || (epoch == member.Epoch && !Unconfirmed.IsAwaited(member.Id, now));
+        var isJoining = epoch == 0;
+        if (isJoining)
+        {
+            return true;
+        }
+
+        return epoch == member.Epoch && !Unconfirmed.IsAwaited(member.Id, now);
     }
 
-    /// <summary>Checks the member epoch of a heartbeat. With a wrong epoch the member has lost its share, and must join again without it.</summary>
+    /// <summary>Checks the member epoch of a heartbeat. A fenced member has lost its assignment.</summary>
     /// <param name="claimsMore">Whether the heartbeat reports something as owned that the member neither has nor is revoking.</param>
-    public GroupError? CheckEpoch(TMember member, int epoch, bool claimsMore) =>
-        // With the previous epoch, the response that had the new one was lost.
-        epoch == member.Epoch || (epoch == member.PreviousEpoch && epoch < member.Epoch && !claimsMore) ? null : new GroupError(
+    public GroupError? CheckEpoch(TMember member, int epoch, bool claimsMore)
+    {
+        if (epoch == member.Epoch)
+        {
+            return null;
+        }
+
+        // A member still sends its previous epoch if the response with the new epoch was lost.
+        if (epoch == member.PreviousEpoch && epoch < member.Epoch && !claimsMore)
+        {
+            return null;
+        }
+
+        return new GroupError(
             ErrorCode.FencedMemberEpoch,
             $"The member sent epoch {epoch}, and has epoch {member.Epoch} in the {Type} group. It has to release its partitions and join again with "
                 + "epoch 0.");
+    }
 
     /// <summary>
     /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor sees: the topics and their
@@ -123,9 +141,18 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <summary><see cref="Group.CheckFetch"/> for groups whose members commit offsets.</summary>
-    protected ErrorCode CheckMemberOfFetch(string? memberId, int memberEpoch) =>
-        memberId is null || memberEpoch < 0 ? ErrorCode.None
-        : !TryGetMember(memberId, out var member) ? ErrorCode.UnknownMemberId
-        : member.Epoch == memberEpoch ? ErrorCode.None
-        : ErrorCode.StaleMemberEpoch;
+    protected ErrorCode CheckMemberOfFetch(string? memberId, int memberEpoch)
+    {
+        if (memberId is null || memberEpoch < 0)
+        {
+            return ErrorCode.None;
+        }
+
+        if (!TryGetMember(memberId, out var member))
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
+        return member.Epoch == memberEpoch ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
+    }
 }

@@ -20,8 +20,13 @@ internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGro
         where TValue : class, IMessage<TValue> =>
         _handlers.Add(new TKey().KeyType, (keyBytes, valueBytes) =>
         {
+            if (!TKey.TryRead(keyBytes, 0, out var key))
+            {
+                return false;
+            }
+
             TValue? value = null;
-            if (!TKey.TryRead(keyBytes, 0, out var key) || (valueBytes is not null && !RecordPrefix.TryReadValue(valueBytes, out value)))
+            if (valueBytes is not null && !RecordPrefix.TryReadValue(valueBytes, out value))
             {
                 return false;
             }

@@ -12,9 +12,16 @@ internal static class HeartbeatIntervals
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(200);
 
     /// <param name="configured">The group's interval. The result is never longer.</param>
-    /// <param name="delay">How long it is known that there will be no news for the member.</param>
-    public static TimeSpan WhileReconciling(in CoordinatorRequest envelope, TimeSpan configured, TimeSpan delay = default) =>
-        envelope.ClientSoftwareName is "apache-kafka-java" or "milena" or "milena-in-process"
-            ? TimeSpan.FromTicks(Math.Min(configured.Ticks, Math.Max(Shortest.Ticks, delay.Ticks)))
-            : configured;
+    /// <param name="delay">The time for which the member's assignment is known not to change.</param>
+    public static TimeSpan WhileReconciling(in CoordinatorRequest envelope, TimeSpan configured, TimeSpan delay = default)
+    {
+        var acceptsShortInterval = envelope.ClientSoftwareName is "apache-kafka-java" or "milena" or "milena-in-process";
+        if (!acceptsShortInterval)
+        {
+            return configured;
+        }
+
+        var shortIntervalTicks = Math.Max(Shortest.Ticks, delay.Ticks);
+        return TimeSpan.FromTicks(Math.Min(configured.Ticks, shortIntervalTicks));
+    }
 }

@@ -61,13 +61,26 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
 
     public PartitionSet Except(PartitionSet other) => Where(partition => !other.Contains(partition));
 
-    public PartitionSet Union(PartitionSet other) => other.Count == 0 ? this : Count == 0 ? other : Of(_sorted.Concat(other._sorted));
+    public PartitionSet Union(PartitionSet other)
+    {
+        if (other.Count == 0)
+        {
+            return this;
+        }
+
+        return Count == 0 ? other : Of(_sorted.Concat(other._sorted));
+    }
 
     /// <returns>The same instance if all partitions match, so that an unchanged set is fast to compare.</returns>
     public PartitionSet Where(Predicate<PartitionId> predicate)
     {
-        var kept = Array.FindAll(_sorted, predicate);
-        return kept.Length == _sorted.Length ? this : kept.Length == 0 ? Empty : new PartitionSet(kept);
+        var matches = Array.FindAll(_sorted, predicate);
+        if (matches.Length == _sorted.Length)
+        {
+            return this;
+        }
+
+        return matches.Length == 0 ? Empty : new PartitionSet(matches);
     }
 
     public bool Equals(PartitionSet? other) => other is not null && (ReferenceEquals(this, other) || _sorted.AsSpan().SequenceEqual(other._sorted));

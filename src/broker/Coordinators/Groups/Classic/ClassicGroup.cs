@@ -68,8 +68,12 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public override bool IsAwaited => PendingJoins.Count > 0;
 
     /// <summary>A group with members keeps its offsets, except for topics that no member of a stable consumer group subscribes to any more.</summary>
-    public override bool KnowsSubscriptions =>
-        State == GroupState.Empty || (State == GroupState.Stable && UsesConsumerProtocol && SubscribedTopics is not null);
+    public override bool KnowsSubscriptions => State switch
+    {
+        GroupState.Empty => true,
+        GroupState.Stable => UsesConsumerProtocol && SubscribedTopics is not null,
+        _ => false,
+    };
 
     public override bool AllowsOffsetDeletion => State == GroupState.Empty || UsesConsumerProtocol;
 
@@ -165,7 +169,11 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
 
         Count(member.Protocols, -1);
-        MembersAwaitingJoin -= member.AwaitingJoin is null ? 0 : 1;
+        if (member.AwaitingJoin is not null)
+        {
+            MembersAwaitingJoin--;
+        }
+
         if (member.InstanceId is not null)
         {
             _staticMembers.Remove(member.InstanceId);
@@ -213,7 +221,16 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public void SetAwaitingJoin(ClassicMember member, ParkedRequest? waiting)
     {
-        MembersAwaitingJoin += (waiting is null ? 0 : 1) - (member.AwaitingJoin is null ? 0 : 1);
+        if (member.AwaitingJoin is not null)
+        {
+            MembersAwaitingJoin--;
+        }
+
+        if (waiting is not null)
+        {
+            MembersAwaitingJoin++;
+        }
+
         member.AwaitingJoin = waiting;
     }
 
@@ -310,9 +327,12 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
     {
         var error = Validate(request.MemberId, request.GroupInstanceId);
-        return error != ErrorCode.None ? error
-            : Generation != request.GenerationIdOrMemberEpoch ? ErrorCode.IllegalGeneration
-            : ErrorCode.None;
+        if (error != ErrorCode.None)
+        {
+            return error;
+        }
+
+        return Generation == request.GenerationIdOrMemberEpoch ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 
     public override void RenewSession(string memberId, in Step step)
@@ -335,11 +355,11 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public override GroupSnapshot Snapshot() => ClassicSnapshots.Of(this);
 
-    private void Count(IReadOnlyList<GroupProtocol> protocols, int by)
+    private void Count(IReadOnlyList<GroupProtocol> protocols, int delta)
     {
         foreach (var protocol in protocols)
         {
-            var count = _protocolCounts.GetValueOrDefault(protocol.Name) + by;
+            var count = _protocolCounts.GetValueOrDefault(protocol.Name) + delta;
             if (count == 0)
             {
                 _protocolCounts.Remove(protocol.Name);

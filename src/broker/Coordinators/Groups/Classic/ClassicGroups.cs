@@ -41,24 +41,29 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
 
     public bool Replay(short keyType, ReadOnlyMemory<byte> key, byte[]? value)
     {
-        if (!GroupMetadataKey.TryRead(key, 0, out var read))
+        if (!GroupMetadataKey.TryRead(key, 0, out var groupKey))
         {
             return false;
         }
 
         if (value is null)
         {
-            groups.Forget<ClassicGroup>(read.Group);
+            groups.Forget<ClassicGroup>(groupKey.Group);
             return true;
         }
 
-        if (!RecordPrefix.TryReadValue(value, out GroupMetadataValue? recorded)
-            || recorded.Members.DistinctBy(member => member.MemberId).Count() != recorded.Members.Count)
+        if (!RecordPrefix.TryReadValue(value, out GroupMetadataValue? recorded))
         {
             return false;
         }
 
-        groups.Set(ClassicRecords.ToGroup(read.Group, recorded));
+        var distinctMemberCount = recorded.Members.DistinctBy(member => member.MemberId).Count();
+        if (distinctMemberCount != recorded.Members.Count)
+        {
+            return false;
+        }
+
+        groups.Set(ClassicRecords.ToGroup(groupKey.Group, recorded));
         return true;
     }
 

@@ -259,7 +259,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         // Static members that are away keep their place until their session ends, but they cannot assign.
         if (!group.ElectLeaderAmongJoined() && group.Members.Count > 0)
         {
-            SetJoinTimer(group, group.RebalanceTimeout < MinPostponement ? MinPostponement : group.RebalanceTimeout, step);
+            var postponement = group.RebalanceTimeout < MinPostponement ? MinPostponement : group.RebalanceTimeout;
+            SetJoinTimer(group, postponement, step);
             return;
         }
 

@@ -84,9 +84,9 @@ internal static class ClassicRecords
         }
 
         group.LeaderId = value.Leader;
-        group.Restore(
-            value.Members.Count == 0 ? GroupState.Empty : GroupState.Stable,
-            value.CurrentStateTimestamp < 0 ? null : value.CurrentStateTimestamp);
+        var state = value.Members.Count == 0 ? GroupState.Empty : GroupState.Stable;
+        long? stateTimestampMs = value.CurrentStateTimestamp < 0 ? null : value.CurrentStateTimestamp;
+        group.Restore(state, stateTimestampMs);
         group.ReadSubscriptions();
         return group;
     }

@@ -16,7 +16,14 @@ internal sealed class DescribeHandler(GroupTable groups)
         var response = new DescribeGroupsResponse();
         foreach (var groupId in request.Groups)
         {
-            response.Groups.Add(groups.TryGet(groupId, out ClassicGroup? group) ? Describe(group) : Unknown(groupId, envelope.ApiVersion));
+            if (groups.TryGet(groupId, out ClassicGroup? group))
+            {
+                response.Groups.Add(Describe(group));
+            }
+            else
+            {
+                response.Groups.Add(Unknown(groupId, envelope.ApiVersion));
+            }
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
@@ -50,13 +57,19 @@ internal sealed class DescribeHandler(GroupTable groups)
 
     private static DescribeGroupsResponse.DescribedGroup Unknown(string groupId, short version)
     {
-        var isError = version >= KnowsGroupIdNotFound;
-        return new DescribeGroupsResponse.DescribedGroup
+        var described = new DescribeGroupsResponse.DescribedGroup
         {
             GroupId = groupId,
             GroupState = nameof(GroupState.Dead),
-            ErrorCode = isError ? ErrorCode.GroupIdNotFound : ErrorCode.None,
-            ErrorMessage = isError ? ErrorText.Clip($"Group {groupId} not found.") : null,
+            ErrorCode = ErrorCode.None,
+            ErrorMessage = null,
         };
+        if (version >= KnowsGroupIdNotFound)
+        {
+            described.ErrorCode = ErrorCode.GroupIdNotFound;
+            described.ErrorMessage = ErrorText.Clip($"Group {groupId} not found.");
+        }
+
+        return described;
     }
 }

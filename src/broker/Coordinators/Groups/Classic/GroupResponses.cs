@@ -20,7 +20,7 @@ internal static class GroupResponses
         {
             ErrorCode = error,
             MemberId = memberId,
-            ProtocolName = waiting.ApiVersion >= JoinProtocolNameIsNullable ? null : "",
+            ProtocolName = GetAbsentProtocolName(waiting.ApiVersion),
         });
 
     /// <summary>Responds to a JoinGroup with the new generation. Only the leader receives the list of members.</summary>
@@ -83,10 +83,12 @@ internal static class GroupResponses
     {
         GenerationId = group.Generation,
         ProtocolType = group.ProtocolType,
-        ProtocolName = group.ProtocolName ?? (waiting.ApiVersion >= JoinProtocolNameIsNullable ? null : ""),
+        ProtocolName = group.ProtocolName ?? GetAbsentProtocolName(waiting.ApiVersion),
         Leader = leader,
         MemberId = memberId,
     };
+
+    private static string? GetAbsentProtocolName(short version) => version >= JoinProtocolNameIsNullable ? null : "";
 
     private static void AddMembers(JoinGroupResponse response, ClassicGroup group)
     {

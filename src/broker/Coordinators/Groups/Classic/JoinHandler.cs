@@ -65,10 +65,12 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
             return ErrorCode.InvalidSessionTimeout;
         }
 
-        return Names.IsTooLong(join.Request.GroupInstanceId) || Names.IsTooLong(join.Request.ProtocolType)
-            || Names.IsTooLong(join.ClientId) || Names.IsTooLong(join.ClientHost) || join.Protocols.Exists(protocol => Names.IsTooLong(protocol.Name))
-            ? ErrorCode.InvalidRequest
-            : ErrorCode.None;
+        var hasOverlongName = Names.IsTooLong(join.Request.GroupInstanceId)
+            || Names.IsTooLong(join.Request.ProtocolType)
+            || Names.IsTooLong(join.ClientId)
+            || Names.IsTooLong(join.ClientHost)
+            || join.Protocols.Exists(protocol => Names.IsTooLong(protocol.Name));
+        return hasOverlongName ? ErrorCode.InvalidRequest : ErrorCode.None;
     }
 
     private void JoinNewGroup(in Join join, in Step step)
@@ -116,15 +118,25 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     /// During a rebalance only the members that have rejoined count. This shrinks a group whose limit was lowered: the last members to join are left
     /// out.
     /// </remarks>
-    private bool HasCapacityFor(ClassicGroup group, string memberId) => group.State switch
+    private bool HasCapacityFor(ClassicGroup group, string memberId)
     {
-        GroupState.Empty => group.PendingJoins.Count < MaxPendingJoins || group.PendingJoins.ContainsKey(memberId),
-        GroupState.PreparingRebalance =>
-            (group.TryGetMember(memberId, out var member) && member.AwaitingJoin is not null)
-            || (group.MembersAwaitingJoin < settings.MaxSize && (group.PendingJoins.Count < MaxPendingJoins || memberId.Length > 0)),
-        _ => group.HasMember(memberId)
-            || (group.Members.Count < settings.MaxSize && (group.PendingJoins.Count < MaxPendingJoins || memberId.Length > 0)),
-    };
+        var canIssueMemberId = group.PendingJoins.Count < MaxPendingJoins;
+        if (group.State == GroupState.Empty)
+        {
+            return canIssueMemberId || group.PendingJoins.ContainsKey(memberId);
+        }
+
+        var hasOrCanGetMemberId = memberId.Length > 0 || canIssueMemberId;
+        if (group.State == GroupState.PreparingRebalance)
+        {
+            var hasRejoined = group.TryGetMember(memberId, out var member) && member.AwaitingJoin is not null;
+            var canJoinRebalance = group.MembersAwaitingJoin < settings.MaxSize && hasOrCanGetMemberId;
+            return hasRejoined || canJoinRebalance;
+        }
+
+        var canBeAdded = group.Members.Count < settings.MaxSize && hasOrCanGetMemberId;
+        return group.HasMember(memberId) || canBeAdded;
+    }
 
     private void Evict(ClassicGroup group, string memberId, in Step step)
     {
@@ -179,11 +191,16 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         var instanceId = join.Request.GroupInstanceId;
         // Also accept a member id that the former coordinator issued while the group was forming: no member can hold partitions under it yet, and
         // librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
-        if (instanceId is null && (group.PendingJoins.ContainsKey(memberId) || (group.WasForming && !group.HasMember(memberId))))
+        var isIdOfFormerCoordinator = group.WasForming && !group.HasMember(memberId);
+        var isUnusedId = group.PendingJoins.ContainsKey(memberId) || isIdOfFormerCoordinator;
+        if (instanceId is null && isUnusedId)
         {
             AddMember(group, join, memberId, step);
+            return;
         }
-        else if (group.Validate(memberId, instanceId) is var error and not ErrorCode.None)
+
+        var error = group.Validate(memberId, instanceId);
+        if (error != ErrorCode.None)
         {
             step.JoinFailed(join.ParkedRequest, memberId, error);
         }

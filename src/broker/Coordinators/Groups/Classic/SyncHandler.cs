@@ -13,27 +13,40 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
     public void Handle(in CoordinatorRequest envelope, SyncGroupRequest request, in Step step)
     {
         var waiting = new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion);
-        if (envelope.ApiVersion >= ProtocolIsMandatory && (request.ProtocolType is null || request.ProtocolName is null))
+        var lacksProtocol = request.ProtocolType is null || request.ProtocolName is null;
+        if (envelope.ApiVersion >= ProtocolIsMandatory && lacksProtocol)
         {
             step.SyncFailed(waiting, ErrorCode.InconsistentGroupProtocol);
+            return;
         }
-        else if (request.GroupId.Length == 0)
+
+        if (request.GroupId.Length == 0)
         {
             step.SyncFailed(waiting, ErrorCode.InvalidGroupId);
+            return;
         }
-        else if (!groups.TryGet(request.GroupId, out ClassicGroup? group) || !group.TryGetMember(request.MemberId, out var member))
+
+        if (!groups.TryGet(request.GroupId, out ClassicGroup? group))
+        {
+            step.SyncFailed(waiting, ErrorCode.UnknownMemberId);
+            return;
+        }
+
+        if (!group.TryGetMember(request.MemberId, out var member))
         {
             // Report a fenced instance id differently from an unknown one, even if the member is gone.
-            step.SyncFailed(waiting, group?.Validate(request.MemberId, request.GroupInstanceId) ?? ErrorCode.UnknownMemberId);
+            step.SyncFailed(waiting, group.Validate(request.MemberId, request.GroupInstanceId));
+            return;
         }
-        else if (Check(group, request) is var error and not ErrorCode.None)
+
+        var error = Check(group, request);
+        if (error != ErrorCode.None)
         {
             step.SyncFailed(waiting, error);
+            return;
         }
-        else
-        {
-            Sync(group, member, request, waiting, step);
-        }
+
+        Sync(group, member, request, waiting, step);
     }
 
     private static ErrorCode Check(ClassicGroup group, SyncGroupRequest request)
@@ -57,7 +70,7 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
         return group.State == GroupState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    private static bool Differ(string? theirs, string? ours) => theirs is not null && ours is not null && theirs != ours;
+    private static bool Differ(string? requestValue, string? groupValue) => requestValue is not null && groupValue is not null && requestValue != groupValue;
 
     private void Sync(ClassicGroup group, ClassicMember member, SyncGroupRequest request, ParkedRequest waiting, in Step step)
     {

@@ -46,39 +46,43 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
     private JoinGroupResponse Join(in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
     {
-        JoinGroupResponse Fail(ErrorCode error, string memberId) =>
+        JoinGroupResponse CreateErrorResponse(ErrorCode error, string memberId) =>
             new() { ErrorCode = error, MemberId = memberId, ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "" };
+
         var timeout = TimeSpan.FromMilliseconds(request.SessionTimeoutMs);
         if (timeout < settings.MinSessionTimeout || timeout > settings.MaxSessionTimeout)
         {
-            return Fail(ErrorCode.InvalidSessionTimeout, request.MemberId);
+            return CreateErrorResponse(ErrorCode.InvalidSessionTimeout, request.MemberId);
         }
 
         var protocols = JoinHandler.ProtocolsOf(request);
         if (request.ProtocolType != ConsumerGroup.TypeName || !HasCommon(group, request.MemberId, protocols)
             || !EmbeddedProtocol.TryReadSubscription(protocols[0].Metadata, out var subscription))
         {
-            return Fail(ErrorCode.InconsistentGroupProtocol, request.MemberId);
+            return CreateErrorResponse(ErrorCode.InconsistentGroupProtocol, request.MemberId);
         }
 
         if (Names.IsTooLong(envelope.ClientId) || Names.IsTooLong(request.GroupInstanceId)
             || protocols.Exists(protocol => Names.IsTooLong(protocol.Name)))
         {
-            return Fail(ErrorCode.InvalidRequest, request.MemberId);
+            return CreateErrorResponse(ErrorCode.InvalidRequest, request.MemberId);
         }
 
         var memberId = request.MemberId.Length > 0 ? request.MemberId : $"{envelope.ClientId}-{newGuid()}";
         if (request.MemberId.Length == 0 && request.GroupInstanceId is null && envelope.ApiVersion >= GroupResponses.JoinRequiresMemberId)
         {
-            return Fail(ErrorCode.MemberIdRequired, memberId);
+            return CreateErrorResponse(ErrorCode.MemberIdRequired, memberId);
         }
 
-        if (membership.Admit(group, memberId, request.GroupInstanceId, speaksClassic: true, step, out var former) is { } rejection)
+        var admissionError = membership.Admit(
+            group, memberId, request.GroupInstanceId, speaksClassic: true, step, out var former);
+        if (admissionError is { } rejection)
         {
-            return Fail(rejection.Error, rejection.Error == ErrorCode.GroupMaxSizeReached ? "" : memberId);
+            var reportedId = rejection.Error == ErrorCode.GroupMaxSizeReached ? "" : memberId;
+            return CreateErrorResponse(rejection.Error, reportedId);
         }
 
-        targets.Subscribe(group, former with
+        var joiningMember = former with
         {
             ClientId = envelope.ClientId,
             ClientHost = envelope.ClientHost,
@@ -88,10 +92,12 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             Topics = [.. subscription.Topics.Distinct().Order(StringComparer.Ordinal)],
             Pattern = null,
             Classic = new ClassicMetadata(request.SessionTimeoutMs, protocols),
-        }, _ => true, step);
-        if (targets.Assign(group, step) is { } failed)
+        };
+        targets.Subscribe(group, joiningMember, _ => true, step);
+        var assignmentError = targets.Assign(group, step);
+        if (assignmentError is { } failure)
         {
-            return Fail(failed.Error, memberId);
+            return CreateErrorResponse(failure.Error, memberId);
         }
 
         var owned = EmbeddedProtocol.Resolve(subscription.OwnedPartitions, topic => topic.Topic, topic => topic.Partitions, step.Cluster);
@@ -117,7 +123,9 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         }
 
         var protocol = member.Classic!.Protocols[0];
-        if ((request.ProtocolType ?? ConsumerGroup.TypeName) != ConsumerGroup.TypeName || (request.ProtocolName ?? protocol.Name) != protocol.Name)
+        var hasWrongType = request.ProtocolType is not null && request.ProtocolType != ConsumerGroup.TypeName;
+        var hasWrongName = request.ProtocolName is not null && request.ProtocolName != protocol.Name;
+        if (hasWrongType || hasWrongName)
         {
             return new SyncGroupResponse { ErrorCode = ErrorCode.InconsistentGroupProtocol };
         }
@@ -131,7 +139,6 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         };
     }
 
-    /// <summary>The member must join again if it has partitions to revoke or to receive, or if the group has a newer epoch.</summary>
     private ErrorCode Heartbeat(HeartbeatRequest request, ConsumerGroup group, in Step step)
     {
         var error = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
@@ -141,10 +148,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         }
 
         membership.RenewSession(group, member, step);
-        var isSettled = member.Epoch >= group.Epoch
-            && (member.State == MemberState.Stable || (member.State == MemberState.Waiting
-                && !group.TargetOf(member.Id).Except(member.Share).Any(partition => group.IsFree(partition, member.Id))));
-        if (isSettled)
+        if (!MustRejoin(group, member))
         {
             return ErrorCode.None;
         }
@@ -153,17 +157,32 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         return ErrorCode.RebalanceInProgress;
     }
 
+    /// <summary>Whether the member has partitions to revoke or to receive, or the group has a newer epoch.</summary>
+    private static bool MustRejoin(ConsumerGroup group, ConsumerMember member)
+    {
+        if (member.Epoch < group.Epoch)
+        {
+            return true;
+        }
+
+        if (member.State == MemberState.Waiting)
+        {
+            var missingPartitions = group.TargetOf(member.Id).Except(member.Share);
+            return missingPartitions.Any(partition => group.IsFree(partition, member.Id));
+        }
+
+        return member.State != MemberState.Stable;
+    }
+
     private LeaveGroupResponse Leave(LeaveGroupRequest request, short version, ConsumerGroup group, in Step step)
     {
         var response = new LeaveGroupResponse();
-        var found = new HashSet<ConsumerMember>(ReferenceEqualityComparer.Instance);
-        foreach (var identity in version >= LeaveIsBatch ? request.Members : [new() { MemberId = request.MemberId }])
+        var leavingMembers = new HashSet<ConsumerMember>(ReferenceEqualityComparer.Instance);
+        var identities = version >= LeaveIsBatch ? request.Members : [new() { MemberId = request.MemberId }];
+        foreach (var identity in identities)
         {
-            var member = default(ConsumerMember);
-            var error = identity.GroupInstanceId is { } instanceId && identity.MemberId.Length == 0
-                ? group.TryGetStaticMember(instanceId, out member) ? ErrorCode.None : ErrorCode.UnknownMemberId
-                : Find(group, identity.MemberId, identity.GroupInstanceId, generation: null, out member);
-            if (error == ErrorCode.None && !found.Add(member!))
+            var error = FindLeavingMember(group, identity.MemberId, identity.GroupInstanceId, out var member);
+            if (error == ErrorCode.None && !leavingMembers.Add(member!))
             {
                 error = ErrorCode.UnknownMemberId;
             }
@@ -172,7 +191,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
                 new LeaveGroupResponse.MemberResponse { MemberId = identity.MemberId, GroupInstanceId = identity.GroupInstanceId, ErrorCode = error });
         }
 
-        membership.Remove(group, found, step);
+        membership.Remove(group, leavingMembers, step);
         if (version < LeaveIsBatch)
         {
             response.ErrorCode = response.Members[0].ErrorCode;
@@ -182,19 +201,46 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         return response;
     }
 
+    private static ErrorCode FindLeavingMember(
+        ConsumerGroup group, string memberId, string? instanceId, out ConsumerMember? member)
+    {
+        // An administrator removes a static member by its instance id alone.
+        if (instanceId is not null && memberId.Length == 0)
+        {
+            return group.TryGetStaticMember(instanceId, out member) ? ErrorCode.None : ErrorCode.UnknownMemberId;
+        }
+
+        return Find(group, memberId, instanceId, generation: null, out member);
+    }
+
     /// <param name="generation">The generation that the member must have; null accepts any.</param>
     /// <param name="member">Set where there is no error.</param>
     private static ErrorCode Find(ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
     {
-        if (instanceId is null ? !group.TryGetMember(memberId, out member!) : !group.TryGetStaticMember(instanceId, out member!))
+        var isFound = instanceId is null
+            ? group.TryGetMember(memberId, out member!)
+            : group.TryGetStaticMember(instanceId, out member!);
+        if (!isFound)
         {
             return ErrorCode.UnknownMemberId;
         }
 
-        return member.Id != memberId ? ErrorCode.FencedInstanceId
-            : member.Classic is null ? ErrorCode.UnknownMemberId
-            : generation is { } known && known != member.Epoch ? ErrorCode.IllegalGeneration
-            : ErrorCode.None;
+        if (member.Id != memberId)
+        {
+            return ErrorCode.FencedInstanceId;
+        }
+
+        if (member.Classic is null)
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
+        if (generation is not null && generation != member.Epoch)
+        {
+            return ErrorCode.IllegalGeneration;
+        }
+
+        return ErrorCode.None;
     }
 
     /// <summary>

@@ -21,6 +21,9 @@ internal sealed record ClassicMetadata(int SessionTimeoutMs, IReadOnlyList<Group
         })],
     };
 
-    public override string ToString() =>
-        $"{SessionTimeoutMs} {string.Join(' ', Protocols.Select(protocol => $"{protocol.Name}={Convert.ToHexString(protocol.Metadata.Span)}"))}";
+    public override string ToString()
+    {
+        var protocols = Protocols.Select(protocol => $"{protocol.Name}={Convert.ToHexString(protocol.Metadata.Span)}");
+        return $"{SessionTimeoutMs} {string.Join(' ', protocols)}";
+    }
 }

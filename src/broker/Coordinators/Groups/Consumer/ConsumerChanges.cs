@@ -67,7 +67,8 @@ internal static class ConsumerChanges
             }
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
+        group.AssignmentEpoch = group.Epoch;
+        group.AssignedAtMs = step.WallTimeMs;
         group.Moved();
         step.Effects.Append(ConsumerRecords.OfAssignment(group));
     }

@@ -34,10 +34,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
             if (_isStateStale)
             {
                 _isStateStale = false;
-                base.State = Members.Count == 0 ? GroupState.Empty
-                    : Epoch > AssignmentEpoch ? GroupState.Assigning
-                    : Members.All(member => member.State == MemberState.Stable && member.Epoch == AssignmentEpoch) ? GroupState.Stable
-                    : GroupState.Reconciling;
+                base.State = ComputeState();
             }
 
             return base.State;
@@ -113,18 +110,34 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
             return ErrorCode.None;
         }
 
-        return !TryGetMember(request.MemberId, out var member) ? ErrorCode.UnknownMemberId
-            : HasValidEpoch(member, request) ? ErrorCode.None
-            : member.Classic is not null ? ErrorCode.IllegalGeneration
-            : version >= CommitKnowsStaleEpoch ? ErrorCode.StaleMemberEpoch
-            : ErrorCode.UnsupportedVersion;
+        if (!TryGetMember(request.MemberId, out var member))
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
+        if (HasValidEpoch(member, request))
+        {
+            return ErrorCode.None;
+        }
+
+        if (member.Classic is not null)
+        {
+            return ErrorCode.IllegalGeneration;
+        }
+
+        return version >= CommitKnowsStaleEpoch ? ErrorCode.StaleMemberEpoch : ErrorCode.UnsupportedVersion;
     }
 
-    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request) =>
-        !TryGetMember(request.MemberId, out var member) ? ErrorCode.UnknownMemberId
-        : HasValidEpoch(member, request) ? ErrorCode.None
+    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
+    {
+        if (!TryGetMember(request.MemberId, out var member))
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
         // Clients do not understand STALE_MEMBER_EPOCH in a TxnOffsetCommit response.
-        : ErrorCode.IllegalGeneration;
+        return HasValidEpoch(member, request) ? ErrorCode.None : ErrorCode.IllegalGeneration;
+    }
 
     public override ErrorCode CheckFetch(string? memberId, int memberEpoch) => CheckMemberOfFetch(memberId, memberEpoch);
 
@@ -147,9 +160,45 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     private static bool HasValidEpoch(ConsumerMember member, OffsetCommitRequest commit)
     {
         var epoch = commit.GenerationIdOrMemberEpoch;
-        return epoch == member.Epoch || (member.Classic is null && epoch > 0 && epoch < member.Epoch
-            && commit.Topics.TrueForAll(topic =>
-                topic.Partitions.TrueForAll(partition => member.Since.Has(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))));
+        if (epoch == member.Epoch)
+        {
+            return true;
+        }
+
+        var isOlderEpoch = epoch > 0 && epoch < member.Epoch;
+        if (member.Classic is not null || !isOlderEpoch)
+        {
+            return false;
+        }
+
+        foreach (var topic in commit.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (!member.Since.Has(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    private GroupState ComputeState()
+    {
+        if (Members.Count == 0)
+        {
+            return GroupState.Empty;
+        }
+
+        if (Epoch > AssignmentEpoch)
+        {
+            return GroupState.Assigning;
+        }
+
+        var isReconciled = Members.All(member => member.State == MemberState.Stable && member.Epoch == AssignmentEpoch);
+        return isReconciled ? GroupState.Stable : GroupState.Reconciling;
     }
 
     private void Release(ConsumerMember member)

@@ -33,7 +33,8 @@ internal sealed record ConsumerMember(
     public ClassicMetadata? Classic { get; init; }
 
     /// <summary>A member of which only the id is known so far.</summary>
-    public static ConsumerMember Unknown(string id) => new(id, "", "", null, [], null, -1);
+    public static ConsumerMember Unknown(string id) =>
+        new(id, ClientId: "", ClientHost: "", Rack: null, Topics: [], Assignor: null, RebalanceTimeoutMs: -1);
 
     public bool IsAway => Epoch == StaticLeaveEpoch;
 
@@ -53,12 +54,21 @@ internal sealed record ConsumerMember(
 
     /// <summary>True if both members have the same metadata record (subscription, client and settings).</summary>
     public bool HasSameMetadata(ConsumerMember other) =>
-        HasTopicsOf(other) && Pattern == other.Pattern && Rack == other.Rack && InstanceId == other.InstanceId && Assignor == other.Assignor
-        && RebalanceTimeoutMs == other.RebalanceTimeoutMs && ClientId == other.ClientId && ClientHost == other.ClientHost
+        HasTopicsOf(other)
+        && Pattern == other.Pattern
+        && Rack == other.Rack
+        && InstanceId == other.InstanceId
+        && Assignor == other.Assignor
+        && RebalanceTimeoutMs == other.RebalanceTimeoutMs
+        && ClientId == other.ClientId
+        && ClientHost == other.ClientHost
         && ReferenceEquals(Classic, other.Classic);
 
     /// <summary>True if both members have the same current assignment record (epochs, state and partitions).</summary>
     public bool HasSameAssignment(ConsumerMember other) =>
-        Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && State == other.State && Share.Equals(other.Share)
-            && Revoking.Equals(other.Revoking);
+        Epoch == other.Epoch
+        && PreviousEpoch == other.PreviousEpoch
+        && State == other.State
+        && Share.Equals(other.Share)
+        && Revoking.Equals(other.Revoking);
 }

@@ -15,16 +15,22 @@ internal static class ConsumerRecords
         new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group.Id },
         new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = group.AssignmentEpoch, AssignmentTimestamp = group.AssignedAtMs });
 
-    public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target) => new(
-        new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId },
-        target is null ? null : new ConsumerGroupTargetAssignmentMemberValue
+    public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target)
+    {
+        var key = new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId };
+        if (target is null)
         {
-            TopicPartitions = [.. target.ByTopic.Select(topic => new ConsumerGroupTargetAssignmentMemberValue.TopicPartition
-            {
-                TopicId = topic.Topic,
-                Partitions = topic.Partitions
-            })],
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        var topics = target.ByTopic.Select(topic => new ConsumerGroupTargetAssignmentMemberValue.TopicPartition
+        {
+            TopicId = topic.Topic,
+            Partitions = topic.Partitions
         });
+        var value = new ConsumerGroupTargetAssignmentMemberValue { TopicPartitions = [.. topics] };
+        return new CoordinatorRecord(key, value);
+    }
 
     /// <summary>The record of a member's metadata and subscription.</summary>
     public static CoordinatorRecord OfMember(string groupId, ConsumerMember member) => new(
@@ -54,14 +60,22 @@ internal static class ConsumerRecords
             PartitionsPendingRevocation = ToList(member.Revoking, member.Since),
         });
 
-    public static CoordinatorRecord OfPattern(string groupId, string pattern, ResolvedPattern? resolved) => new(
-        new ConsumerGroupRegularExpressionKey { GroupId = groupId, RegularExpression = pattern },
-        resolved is null ? null : new ConsumerGroupRegularExpressionValue
+    public static CoordinatorRecord OfPattern(string groupId, string pattern, ResolvedPattern? resolved)
+    {
+        var key = new ConsumerGroupRegularExpressionKey { GroupId = groupId, RegularExpression = pattern };
+        if (resolved is null)
+        {
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        var value = new ConsumerGroupRegularExpressionValue
         {
             Topics = [.. resolved.Topics],
             Version = resolved.MetadataOffset,
             Timestamp = resolved.AtMs,
-        });
+        };
+        return new CoordinatorRecord(key, value);
+    }
 
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
@@ -88,11 +102,11 @@ internal static class ConsumerRecords
         effects.Append(new(new ConsumerGroupMetadataKey { GroupId = group.Id }, Value: null));
     }
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToList(PartitionSet partitions, PartitionEpochs since) =>
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToList(PartitionSet partitions, PartitionEpochs assignmentEpochs) =>
         [.. partitions.ByTopic.Select(topic => new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions
         {
             TopicId = topic.Topic,
             Partitions = topic.Partitions,
-            AssignmentEpochs = topic.Partitions.ConvertAll(partition => since[new PartitionId(topic.Topic, partition)]),
+            AssignmentEpochs = topic.Partitions.ConvertAll(partition => assignmentEpochs[new PartitionId(topic.Topic, partition)]),
         })];
 }

@@ -13,10 +13,8 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
         On<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(ApplyPosition);
         On<ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>(ApplyMember);
         On<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(ApplyAssignment);
-        On<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>((group, key, recorded) => group.SetTarget(
-            key.MemberId, recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions)));
-        On<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>((group, key, recorded) => group.SetPattern(
-            key.RegularExpression, recorded is null ? null : new ResolvedPattern([.. recorded.Topics], recorded.Version, recorded.Timestamp)));
+        On<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(ApplyTargetAssignment);
+        On<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(ApplyPattern);
 
         // Kafka before 4.1 kept topic metadata under this key. A hash in the group's record has replaced it.
         Ignore<ConsumerGroupPartitionMetadataKey>();
@@ -43,6 +41,34 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
         group.Moved();
     }
 
+    private static void ApplyTargetAssignment(
+        ConsumerGroup group,
+        ConsumerGroupTargetAssignmentMemberKey key,
+        ConsumerGroupTargetAssignmentMemberValue? recorded)
+    {
+        if (recorded is null)
+        {
+            group.SetTarget(key.MemberId, null);
+            return;
+        }
+
+        var target = PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
+        group.SetTarget(key.MemberId, target);
+    }
+
+    private static void ApplyPattern(
+        ConsumerGroup group, ConsumerGroupRegularExpressionKey key, ConsumerGroupRegularExpressionValue? recorded)
+    {
+        if (recorded is null)
+        {
+            group.SetPattern(key.RegularExpression, null);
+            return;
+        }
+
+        var resolved = new ResolvedPattern([.. recorded.Topics], recorded.Version, recorded.Timestamp);
+        group.SetPattern(key.RegularExpression, resolved);
+    }
+
     private static void ApplyMember(ConsumerGroup group, ConsumerGroupMemberMetadataKey key, ConsumerGroupMemberMetadataValue? recorded)
     {
         if (recorded is null)
@@ -64,7 +90,12 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
             Pattern = recorded.SubscribedTopicRegex,
             Classic = recorded.ClassicMemberMetadata is { } classic ? ClassicMetadata.FromRecord(classic) : null,
         };
-        group.Set(group.TryGetMember(key.MemberId, out var former) ? member.At(former) : member);
+        if (group.TryGetMember(key.MemberId, out var former))
+        {
+            member = member.At(former);
+        }
+
+        group.Set(member);
     }
 
     private static void ApplyPosition(
@@ -81,20 +112,34 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
             return;
         }
 
-        group.Set((group.TryGetMember(key.MemberId, out var member) ? member : ConsumerMember.Unknown(key.MemberId)) with
+        if (!group.TryGetMember(key.MemberId, out var member))
+        {
+            member = ConsumerMember.Unknown(key.MemberId);
+        }
+
+        group.Set(member with
         {
             Epoch = recorded.MemberEpoch,
             PreviousEpoch = recorded.PreviousMemberEpoch,
             State = (MemberState)recorded.State,
             Share = PartitionSet.Of(recorded.AssignedPartitions, topic => topic.TopicId, topic => topic.Partitions),
             Revoking = PartitionSet.Of(recorded.PartitionsPendingRevocation, topic => topic.TopicId, topic => topic.Partitions),
-            Since = PartitionEpochs.Of(recorded.AssignedPartitions.Concat(recorded.PartitionsPendingRevocation).SelectMany(topic =>
-                topic.Partitions.Select(
-                    (partition, index) => (new PartitionId(topic.TopicId, partition), EpochAt(topic, index) ?? recorded.MemberEpoch)))),
+            Since = PartitionEpochs.Of(ReadAssignmentEpochs(recorded)),
         });
     }
 
-    /// <returns>Null in records of brokers before 4.3.</returns>
-    private static int? EpochAt(ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions topic, int index) =>
-        index < topic.AssignmentEpochs?.Count ? topic.AssignmentEpochs[index] : null;
+    private static IEnumerable<(PartitionId Partition, int Epoch)> ReadAssignmentEpochs(
+        ConsumerGroupCurrentMemberAssignmentValue recorded)
+    {
+        foreach (var topic in recorded.AssignedPartitions.Concat(recorded.PartitionsPendingRevocation))
+        {
+            // Records of brokers before 4.3 have no assignment epochs.
+            var epochs = topic.AssignmentEpochs;
+            for (var index = 0; index < topic.Partitions.Count; index++)
+            {
+                var epoch = epochs is not null && index < epochs.Count ? epochs[index] : recorded.MemberEpoch;
+                yield return (new PartitionId(topic.TopicId, topic.Partitions[index]), epoch);
+            }
+        }
+    }
 }

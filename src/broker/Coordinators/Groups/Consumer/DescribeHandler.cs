@@ -10,12 +10,21 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
 internal sealed class DescribeHandler(GroupTable groups, TargetAssignments targets)
 {
+    private const sbyte ClassicMemberType = 0;
+    private const sbyte ConsumerMemberType = 1;
+
     public void Handle(in CoordinatorRequest envelope, ConsumerGroupDescribeRequest request, in Step step)
     {
         var response = new ConsumerGroupDescribeResponse();
         foreach (var groupId in request.GroupIds)
         {
-            response.Groups.Add(groups.TryGet(groupId, out ConsumerGroup? group) ? Describe(group, step.Cluster) : new()
+            if (groups.TryGet(groupId, out ConsumerGroup? group))
+            {
+                response.Groups.Add(Describe(group, step.Cluster));
+                continue;
+            }
+
+            response.Groups.Add(new()
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
@@ -45,7 +54,7 @@ internal sealed class DescribeHandler(GroupTable groups, TargetAssignments targe
             SubscribedTopicRegex = member.Pattern ?? "",
             Assignment = ToAssignment(member.Share, cluster),
             TargetAssignment = ToAssignment(group.TargetOf(member.Id), cluster),
-            MemberType = (sbyte)(member.Classic is null ? 1 : 0),
+            MemberType = member.Classic is null ? ConsumerMemberType : ClassicMemberType,
         })],
     };
 

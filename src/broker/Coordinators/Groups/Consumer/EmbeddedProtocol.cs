@@ -38,9 +38,11 @@ internal static class EmbeddedProtocol
 
     /// <summary>Converts topic names to ids, and skips topics that do not exist.</summary>
     public static PartitionSet Resolve<T>(
-        IEnumerable<T> topics, Func<T, string> nameOf, Func<T, IEnumerable<int>> partitionsOf, MetadataImage cluster) =>
-        PartitionSet.Of(
-            topics.Where(topic => cluster.FindTopic(nameOf(topic)) is not null), topic => cluster.FindTopic(nameOf(topic))!.Id, partitionsOf);
+        IEnumerable<T> topics, Func<T, string> nameOf, Func<T, IEnumerable<int>> partitionsOf, MetadataImage cluster)
+    {
+        var existingTopics = topics.Where(topic => cluster.FindTopic(nameOf(topic)) is not null);
+        return PartitionSet.Of(existingTopics, topic => cluster.FindTopic(nameOf(topic))!.Id, partitionsOf);
+    }
 
     /// <param name="subscription">The member's subscription. The assignment is written in the same version.</param>
     public static byte[] WriteShare(PartitionSet share, ReadOnlyMemory<byte> subscription, MetadataImage cluster)

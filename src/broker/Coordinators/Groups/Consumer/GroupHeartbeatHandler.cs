@@ -9,15 +9,18 @@ namespace Milena.Coordinators.Groups.Consumer;
 internal sealed class GroupHeartbeatHandler(
     ConsumerGroupSettings settings, GroupTable groups, Migration migration, Membership membership, TargetAssignments targets, Func<Guid> newGuid)
 {
+    private const int UnchangedTimeoutMs = -1;
+
     public void Handle(in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, in Step step)
     {
         var response = new ConsumerGroupHeartbeatResponse();
-        GroupError? error = settings.IsServed
-            ? null
-            : new GroupError(ErrorCode.UnsupportedVersion, "group.coordinator.rebalance.protocols of the broker does not name consumer.");
-        error ??= HeartbeatChecks.Check(request, envelope.ApiVersion, envelope.ClientId, settings);
-        error ??= request.SubscribedTopicRegex is { Length: > 0 } pattern ? TopicPatterns.Check(pattern) : null;
-        error ??= request.MemberEpoch < 0 ? Leave(request, response, step) : Heartbeat(envelope, request, response, step);
+        var error = ValidateRequest(envelope, request);
+        if (error is null)
+        {
+            var isLeaving = request.MemberEpoch < 0;
+            error = isLeaving ? Leave(request, response, step) : Heartbeat(envelope, request, response, step);
+        }
+
         if (error is { } rejected)
         {
             response = new ConsumerGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message) };
@@ -26,10 +29,34 @@ internal sealed class GroupHeartbeatHandler(
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static bool IsFullHeartbeat(ConsumerGroupHeartbeatRequest request) =>
-        request.MemberEpoch == HeartbeatChecks.JoinEpoch
-        || (request.RebalanceTimeoutMs != -1 && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null)
-            && request.TopicPartitions is not null);
+    private GroupError? ValidateRequest(in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request)
+    {
+        if (!settings.IsServed)
+        {
+            return new GroupError(
+                ErrorCode.UnsupportedVersion,
+                "group.coordinator.rebalance.protocols of the broker does not name consumer.");
+        }
+
+        if (HeartbeatChecks.Check(request, envelope.ApiVersion, envelope.ClientId, settings) is { } error)
+        {
+            return error;
+        }
+
+        return request.SubscribedTopicRegex is { Length: > 0 } pattern ? TopicPatterns.Check(pattern) : null;
+    }
+
+    private static bool IsFullHeartbeat(ConsumerGroupHeartbeatRequest request)
+    {
+        if (request.MemberEpoch == HeartbeatChecks.JoinEpoch)
+        {
+            return true;
+        }
+
+        var hasTimeout = request.RebalanceTimeoutMs != UnchangedTimeoutMs;
+        var hasSubscription = request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null;
+        return hasTimeout && hasSubscription && request.TopicPartitions is not null;
+    }
 
     private GroupError? Leave(ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
@@ -60,15 +87,16 @@ internal sealed class GroupHeartbeatHandler(
     private GroupError? Heartbeat(
         in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
-        var joins = request.MemberEpoch == HeartbeatChecks.JoinEpoch;
+        var isJoining = request.MemberEpoch == HeartbeatChecks.JoinEpoch;
         if (!groups.TryGet(request.GroupId, out ConsumerGroup? group))
         {
-            if (!joins)
+            if (!isJoining)
             {
                 return NoGroup(request.GroupId);
             }
 
-            if (migration.Open(request.GroupId, step, out group) is { } rejection)
+            var rejection = migration.Open(request.GroupId, step, out group);
+            if (rejection is not null)
             {
                 return rejection;
             }
@@ -79,39 +107,24 @@ internal sealed class GroupHeartbeatHandler(
             }
         }
 
-        var owned = request.TopicPartitions is null
-            ? null
-            : PartitionSet.Of(request.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
-        ConsumerMember former;
-        if (joins)
+        PartitionSet? owned = null;
+        if (request.TopicPartitions is not null)
         {
-            var memberId = request.MemberId.Length > 0 ? request.MemberId : newGuid().ToString();
-            if (membership.Admit(group, memberId, request.InstanceId, speaksClassic: false, step, out former) is { } error)
-            {
-                return error;
-            }
-        }
-        else if ((Find(group, request, out former) ?? group.CheckEpoch(former, request.MemberEpoch, owned?.IsSubsetOf(former.Held) == false))
-            is { } error)
-        {
-            return error;
+            owned = PartitionSet.Of(request.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
         }
 
-        var member = former with
+        var memberError = AdmitOrFindMember(group, request, owned, step, out var former);
+        if (memberError is not null)
         {
-            ClientId = envelope.ClientId,
-            ClientHost = envelope.ClientHost,
-            Rack = request.RackId ?? former.Rack,
-            RebalanceTimeoutMs = request.RebalanceTimeoutMs == -1 ? former.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
-            Assignor = request.ServerAssignor ?? former.Assignor,
-            Topics = request.SubscribedTopicNames is { } names ? [.. names.Distinct().Order(StringComparer.Ordinal)] : former.Topics,
-            Pattern = request.SubscribedTopicRegex is { } pattern ? (pattern.Length == 0 ? null : pattern) : former.Pattern,
-            Classic = null,
-        };
+            return memberError;
+        }
+
+        var member = ApplyRequest(former, envelope, request);
         targets.Subscribe(group, member, envelope.MaySeeTopic ?? (_ => true), step);
-        if (targets.Assign(group, step, isResubscribed: !joins && !member.HasTopicsOf(former)) is { } failed)
+        var assignmentError = targets.Assign(group, step, isResubscribed: !isJoining && !member.HasTopicsOf(former));
+        if (assignmentError is not null)
         {
-            return failed;
+            return assignmentError;
         }
 
         if (group.MayAdvance(member, request.MemberEpoch, owned is not null, step.Now))
@@ -128,21 +141,79 @@ internal sealed class GroupHeartbeatHandler(
         response.MemberId = member.Id;
         response.MemberEpoch = member.Epoch;
         response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
-        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch || member.State == MemberState.Revoking
-            || group.Unconfirmed.Contains(member.Id) || owned?.Equals(member.Share) == false;
+        var reportsOtherPartitions = owned is not null && !owned.Equals(member.Share);
+        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch
+            || member.State == MemberState.Revoking
+            || group.Unconfirmed.Contains(member.Id)
+            || reportsOtherPartitions;
         if (IsFullHeartbeat(request) || !member.Share.Equals(former.Share) || mayHaveMissedResponse)
         {
-            response.Assignment = new ConsumerGroupHeartbeatResponse.AssignmentStruct
-            {
-                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitionsStruct
-                {
-                    TopicId = topic.Topic,
-                    Partitions = topic.Partitions
-                })],
-            };
+            response.Assignment = ToAssignment(member.Share);
         }
 
         return null;
+    }
+
+    private GroupError? AdmitOrFindMember(
+        ConsumerGroup group,
+        ConsumerGroupHeartbeatRequest request,
+        PartitionSet? owned,
+        in Step step,
+        out ConsumerMember member)
+    {
+        if (request.MemberEpoch == HeartbeatChecks.JoinEpoch)
+        {
+            var memberId = request.MemberId.Length > 0 ? request.MemberId : newGuid().ToString();
+            return membership.Admit(group, memberId, request.InstanceId, speaksClassic: false, step, out member);
+        }
+
+        if (Find(group, request, out member) is { } error)
+        {
+            return error;
+        }
+
+        var claimsMore = owned is not null && !owned.IsSubsetOf(member.Held);
+        return group.CheckEpoch(member, request.MemberEpoch, claimsMore);
+    }
+
+    /// <summary>Updates a member's metadata. A field that the heartbeat omits keeps its value.</summary>
+    private static ConsumerMember ApplyRequest(
+        ConsumerMember former, in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request)
+    {
+        var topics = former.Topics;
+        if (request.SubscribedTopicNames is { } names)
+        {
+            topics = [.. names.Distinct().Order(StringComparer.Ordinal)];
+        }
+
+        var pattern = request.SubscribedTopicRegex switch
+        {
+            null => former.Pattern,
+            "" => null,
+            _ => request.SubscribedTopicRegex,
+        };
+        var keepsTimeout = request.RebalanceTimeoutMs == UnchangedTimeoutMs;
+        return former with
+        {
+            ClientId = envelope.ClientId,
+            ClientHost = envelope.ClientHost,
+            Rack = request.RackId ?? former.Rack,
+            RebalanceTimeoutMs = keepsTimeout ? former.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
+            Assignor = request.ServerAssignor ?? former.Assignor,
+            Topics = topics,
+            Pattern = pattern,
+            Classic = null,
+        };
+    }
+
+    private static ConsumerGroupHeartbeatResponse.AssignmentStruct ToAssignment(PartitionSet partitions)
+    {
+        var topics = partitions.ByTopic.Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitionsStruct
+        {
+            TopicId = topic.Topic,
+            Partitions = topic.Partitions
+        });
+        return new ConsumerGroupHeartbeatResponse.AssignmentStruct { TopicPartitions = [.. topics] };
     }
 
     private static GroupError NoGroup(string groupId) => new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
@@ -153,17 +224,30 @@ internal sealed class GroupHeartbeatHandler(
         member = null!;
         if (request.InstanceId is not { } instanceId)
         {
-            return group.TryGetMember(request.MemberId, out member!)
-                ? null
-                : new GroupError(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
+            if (group.TryGetMember(request.MemberId, out member!))
+            {
+                return null;
+            }
+
+            return new GroupError(
+                ErrorCode.UnknownMemberId,
+                $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
         }
 
-        return !group.TryGetStaticMember(instanceId, out member!) ? new GroupError(ErrorCode.UnknownMemberId, $"Instance id {instanceId} is unknown.")
-            : member.Id == request.MemberId ? null
-            : new GroupError(
+        if (!group.TryGetStaticMember(instanceId, out member!))
+        {
+            return new GroupError(ErrorCode.UnknownMemberId, $"Instance id {instanceId} is unknown.");
+        }
+
+        if (member.Id != request.MemberId)
+        {
+            return new GroupError(
                 ErrorCode.FencedInstanceId,
-                    $"The instance id {instanceId} now belongs to member {member.Id}, and not to {request.MemberId}. Give each consumer its own "
-                        + "group.instance.id.");
+                $"The instance id {instanceId} now belongs to member {member.Id}, and not to {request.MemberId}. Give each consumer its own "
+                    + "group.instance.id.");
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -173,8 +257,16 @@ internal sealed class GroupHeartbeatHandler(
     private TimeSpan IntervalOf(in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
-        var isSettled = group.Epoch == group.AssignmentEpoch && member.Epoch == group.AssignmentEpoch && member.State == MemberState.Stable
-            && Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var isReconciled = group.Epoch == group.AssignmentEpoch
+            && member.Epoch == group.AssignmentEpoch
+            && member.State == MemberState.Stable;
+        if (!isReconciled)
+        {
+            return HeartbeatIntervals.WhileReconciling(envelope, interval);
+        }
+
+        var assignmentAgeMs = Math.Abs(step.WallTimeMs - group.AssignedAtMs);
+        var isSettled = assignmentAgeMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }
