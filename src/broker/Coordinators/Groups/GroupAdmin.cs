@@ -18,7 +18,9 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         foreach (var group in groups.All)
         {
             var state = group.State.ToString();
-            if ((states.Count == 0 || states.Contains(state)) && (types.Count == 0 || types.Contains(group.Type)))
+            var matchesState = states.Count == 0 || states.Contains(state);
+            var matchesType = types.Count == 0 || types.Contains(group.Type);
+            if (matchesState && matchesType)
             {
                 response.Groups.Add(new ListGroupsResponse.ListedGroup
                 {
@@ -36,13 +38,13 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
     public void Handle(in CoordinatorRequest envelope, DeleteGroupsRequest request, in Step step)
     {
         var response = new DeleteGroupsResponse();
-        var budget = (long)settings.MaxBatchBytes;
+        var remainingBytes = (long)settings.MaxBatchBytes;
         foreach (var groupId in request.GroupsNames)
         {
             response.Results.Add(new DeleteGroupsResponse.DeletableGroupResult
             {
                 GroupId = groupId,
-                ErrorCode = Delete(groupId, ref budget, step),
+                ErrorCode = Delete(groupId, ref remainingBytes, step),
             });
         }
 
@@ -54,7 +56,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
     /// removes as many as fit. The same error is returned while the group's share states are being deleted. If they stayed, a new group of the same
     /// name would start where this one ended.
     /// </returns>
-    private ErrorCode Delete(string groupId, ref long budget, in Step step)
+    private ErrorCode Delete(string groupId, ref long remainingBytes, in Step step)
     {
         if (!groups.TryGet(groupId, out var group))
         {
@@ -72,7 +74,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
                 rebalancer.SessionTimerFired(classic, member.Id, step);
             }
 
-            budget -= ClassicRecords.MaxBytesOf(classic);
+            remainingBytes -= ClassicRecords.MaxBytesOf(classic);
         }
 
         if (group.State != GroupState.Empty)
@@ -86,9 +88,9 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         }
 
         // The group's own tombstone alone would not do: once it is compacted away, the offsets would bring the group back.
-        DeleteOffsets(group, ref budget, step);
-        budget -= OffsetRecords.MaxBytesOfTombstone(groupId, topic: "");
-        if (!group.Offsets.IsEmpty || groups.InTransactions.HasAny(groupId) || budget < 0)
+        DeleteOffsets(group, ref remainingBytes, step);
+        remainingBytes -= OffsetRecords.MaxBytesOfTombstone(groupId, topic: "");
+        if (!group.Offsets.IsEmpty || groups.InTransactions.HasAny(groupId) || remainingBytes < 0)
         {
             return ErrorCode.CoordinatorLoadInProgress;
         }
@@ -98,19 +100,19 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         return ErrorCode.None;
     }
 
-    private void DeleteOffsets(Group group, ref long budget, in Step step)
+    private void DeleteOffsets(Group group, ref long remainingBytes, in Step step)
     {
         foreach (var (topic, partitions) in group.Offsets.Topics.ToArray())
         {
             var bytes = OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
             foreach (var partition in partitions.Keys.ToArray())
             {
-                if (budget < bytes)
+                if (remainingBytes < bytes)
                 {
                     return;
                 }
 
-                budget -= bytes;
+                remainingBytes -= bytes;
                 group.Offsets.Remove(topic, partition);
                 groups.InTransactions.Supersede(group.Id, topic, partition);
                 step.Effects.Append(OffsetRecords.OffsetTombstone(group.Id, topic, partition));
@@ -120,8 +122,8 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         // Also delete the offsets of open transactions, or they would reappear when those transactions commit.
         foreach (var (topic, partition) in groups.InTransactions.Of(group.Id))
         {
-            budget -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
-            if (budget < 0)
+            remainingBytes -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
+            if (remainingBytes < 0)
             {
                 return;
             }

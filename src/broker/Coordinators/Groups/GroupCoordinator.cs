@@ -86,11 +86,17 @@ public sealed class GroupCoordinator : ICoordinator
         }
         else if (keyType is OffsetRecords.KeyType or OffsetRecords.LegacyKeyType)
         {
-            MalformedRecords += _offsetReplay.Replay(keyBody, value) ? 0 : 1;
+            if (!_offsetReplay.Replay(keyBody, value))
+            {
+                MalformedRecords++;
+            }
         }
         else if (_kindsByKey.TryGetValue(keyType, out var kind))
         {
-            MalformedRecords += kind.Replay(keyType, keyBody, value) ? 0 : 1;
+            if (!kind.Replay(keyType, keyBody, value))
+            {
+                MalformedRecords++;
+            }
         }
         else
         {
@@ -100,8 +106,8 @@ public sealed class GroupCoordinator : ICoordinator
 
     public void ReplayInTransaction(TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
-        if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != OffsetRecords.KeyType
-            || !_offsetReplay.ReplayInTransaction(producer, keyBody, value))
+        var isOffset = RecordPrefix.TrySplit(key, out var keyType, out var keyBody) && keyType == OffsetRecords.KeyType;
+        if (!isOffset || !_offsetReplay.ReplayInTransaction(producer, keyBody, value))
         {
             MalformedRecords++;
         }
@@ -247,8 +253,13 @@ public sealed class GroupCoordinator : ICoordinator
 
     private void PublishState(string? groupId, CoordinatorEffects effects)
     {
+        if (groupId is null || !_groups.TryGet(groupId, out Group? group))
+        {
+            return;
+        }
+
         // Only classic groups change their state without records. For the others, computing it may visit every member.
-        if (groupId is not null && _groups.TryGet(groupId, out Group? group) && (effects.Appends || group is ClassicGroup))
+        if (effects.Appends || group is ClassicGroup)
         {
             PublishState(group, effects);
         }
@@ -265,7 +276,8 @@ public sealed class GroupCoordinator : ICoordinator
         var error = _groups.InTransactions.CheckEnd(producer, end.CoordinatorEpoch, end.TransactionVersion);
         if (error == ErrorCode.None)
         {
-            var marker = new EndTransactionMarker(end.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort, end.CoordinatorEpoch);
+            var markerType = end.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
+            var marker = new EndTransactionMarker(markerType, end.CoordinatorEpoch);
             step.Effects.Producer = producer;
             step.Effects.Marker = marker;
             ReplayMarker(producer, marker, step.WallTime);

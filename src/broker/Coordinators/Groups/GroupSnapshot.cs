@@ -21,10 +21,12 @@ public sealed record GroupSnapshot(
     string Members,
     string Offsets = "")
 {
-    internal static GroupSnapshot Of(Group group) => group.Snapshot() with
+    internal static GroupSnapshot Of(Group group)
     {
-        Offsets = string.Join('\n', group.Offsets.Topics.SelectMany(topic => topic.Value.Select(pair => Line(topic.Key, pair.Key, pair.Value)))),
-    };
+        var offsetLines = group.Offsets.Topics.SelectMany(
+            topic => topic.Value.Select(partition => Line(topic.Key, partition.Key, partition.Value)));
+        return group.Snapshot() with { Offsets = string.Join('\n', offsetLines) };
+    }
 
     private static string Line(string topic, int partition, in CommittedOffset committed) =>
         string.Create(CultureInfo.InvariantCulture, $"{topic}-{partition} {committed}");

@@ -55,7 +55,13 @@ internal sealed class GroupTable
     public void Forget<TGroup>(string groupId)
         where TGroup : Group
     {
-        if (TryGet(groupId, out TGroup? former) && _groups.Remove(groupId) && !former.Offsets.IsEmpty)
+        if (!TryGet(groupId, out TGroup? former))
+        {
+            return;
+        }
+
+        _groups.Remove(groupId);
+        if (!former.Offsets.IsEmpty)
         {
             ForOffsets(groupId).TakeOffsets(former);
         }

@@ -46,35 +46,43 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         }
 
         member = ConsumerMember.Unknown(memberId) with { InstanceId = instanceId };
-        return group.Members.Count < settings.MaxSize ? null : new GroupError(
-            ErrorCode.GroupMaxSizeReached, $"The group is full: group.consumer.max.size allows {settings.MaxSize} members.");
+        if (group.Members.Count >= settings.MaxSize)
+        {
+            return new GroupError(
+                ErrorCode.GroupMaxSizeReached,
+                $"The group is full: group.consumer.max.size allows {settings.MaxSize} members.");
+        }
+
+        return null;
     }
 
     /// <summary>Moves a member one step closer to its target assignment.</summary>
     public ConsumerMember Advance(ConsumerGroup group, string memberId, PartitionSet? owned, in Step step)
     {
         group.TryGetMember(memberId, out var member);
-        var moved = Reconciliation.Advance(group, member!, owned);
-        if (ReferenceEquals(moved, member))
+        var reconciled = Reconciliation.Advance(group, member!, owned);
+        if (ReferenceEquals(reconciled, member))
         {
-            return moved;
+            return reconciled;
         }
 
-        group.Write(moved, step);
+        group.Write(reconciled, step);
         _revocations.End(group.Id, memberId, step);
-        if (moved.State == MemberState.Revoking)
+        if (reconciled.State == MemberState.Revoking)
         {
-            _revocations.Begin(group.Id, memberId, TimeSpan.FromMilliseconds(moved.RebalanceTimeoutMs), step);
+            _revocations.Begin(group.Id, memberId, TimeSpan.FromMilliseconds(reconciled.RebalanceTimeoutMs), step);
         }
 
-        return moved;
+        return reconciled;
     }
 
-    public void RenewSession(ConsumerGroup group, ConsumerMember member, in Step step) => _sessions.Begin(
-        group.Id,
-        member.Id,
-        member.Classic is { } classic ? TimeSpan.FromMilliseconds(classic.SessionTimeoutMs) : settings.SessionTimeoutOf(group.Id, step.Cluster),
-        step);
+    public void RenewSession(ConsumerGroup group, ConsumerMember member, in Step step)
+    {
+        var timeout = member.Classic is { } classic
+            ? TimeSpan.FromMilliseconds(classic.SessionTimeoutMs)
+            : settings.SessionTimeoutOf(group.Id, step.Cluster);
+        _sessions.Begin(group.Id, member.Id, timeout, step);
+    }
 
     /// <summary>Starts the rebalance timeout of a classic member that was asked to join again.</summary>
     public void AwaitJoin(ConsumerGroup group, ConsumerMember member, in Step step)
@@ -115,7 +123,12 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             group.Emptied(step.WallTimeMs);
         }
 
-        if (members.Count > 0 && !CloseIfClassic(group, step))
+        if (members.Count == 0)
+        {
+            return;
+        }
+
+        if (!CloseIfClassic(group, step))
         {
             TargetAssignments.Refresh(group, isChanged: true, step);
         }
@@ -124,13 +137,13 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     /// <inheritdoc cref="Migration.CloseIfClassic"/>
     public bool CloseIfClassic(ConsumerGroup group, in Step step)
     {
-        var members = group.Members.Select(member => member.Id).ToList();
+        var memberIds = group.Members.Select(member => member.Id).ToList();
         if (!migration.CloseIfClassic(group, step))
         {
             return false;
         }
 
-        foreach (var memberId in members)
+        foreach (var memberId in memberIds)
         {
             Forget(group.Id, memberId, step);
         }
@@ -156,7 +169,12 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
 
     public bool TryFire(TimerName timer, in Step step)
     {
-        var sessions = timer.Kind switch { SessionTimer => _sessions, RevocationTimer => _revocations, _ => null };
+        var sessions = timer.Kind switch
+        {
+            SessionTimer => _sessions,
+            RevocationTimer => _revocations,
+            _ => null,
+        };
         if (sessions is null)
         {
             return false;

@@ -40,8 +40,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
     /// <returns>Whether the group is a classic one now.</returns>
     public bool CloseIfClassic(ConsumerGroup group, in Step step)
     {
-        if (settings.Consumer.MigrationPolicy is not (MigrationPolicy.Downgrade or MigrationPolicy.Bidirectional)
-            || group.Members.Count == 0 || group.Members.Count > settings.MaxSize || group.Members.Any(member => member.Classic is null))
+        if (!CanDowngrade(group))
         {
             return false;
         }
@@ -73,6 +72,13 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return true;
     }
 
+    private bool CanDowngrade(ConsumerGroup group)
+    {
+        var isAllowed = settings.Consumer.MigrationPolicy is MigrationPolicy.Downgrade or MigrationPolicy.Bidirectional;
+        var hasValidSize = group.Members.Count > 0 && group.Members.Count <= settings.MaxSize;
+        return isAllowed && hasValidSize && group.Members.All(member => member.Classic is not null);
+    }
+
     /// <summary>Copies the members of a classic group. They keep the partitions of the last generation.</summary>
     /// <returns>False if the group may not change, or its members are not consumers.</returns>
     private bool TryConvert(ClassicGroup classic, ConsumerGroup group, in Step step)
@@ -82,8 +88,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
             return classic.State == GroupState.Empty;
         }
 
-        if (settings.Consumer.MigrationPolicy is not (MigrationPolicy.Upgrade or MigrationPolicy.Bidirectional)
-            || !classic.UsesConsumerProtocol || classic.Members.Count > settings.Consumer.MaxSize)
+        var mayUpgrade = settings.Consumer.MigrationPolicy is MigrationPolicy.Upgrade or MigrationPolicy.Bidirectional;
+        if (!mayUpgrade || !classic.UsesConsumerProtocol || classic.Members.Count > settings.Consumer.MaxSize)
         {
             return false;
         }

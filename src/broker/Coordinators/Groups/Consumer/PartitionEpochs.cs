@@ -19,21 +19,21 @@ internal sealed class PartitionEpochs
 
     public static PartitionEpochs Of(IEnumerable<(PartitionId Partition, int Epoch)> epochs)
     {
-        var known = new Dictionary<PartitionId, int>();
+        var epochsByPartition = new Dictionary<PartitionId, int>();
         foreach (var (partition, epoch) in epochs)
         {
-            known[partition] = epoch;
+            epochsByPartition[partition] = epoch;
         }
 
-        return new PartitionEpochs(known);
+        return new PartitionEpochs(epochsByPartition);
     }
 
     public bool Has(PartitionId partition, int epoch) => _epochs.TryGetValue(partition, out var since) && since <= epoch;
 
     /// <summary>The epochs for a new set of partitions. Partitions that the member keeps also keep their epochs.</summary>
     /// <param name="epoch">The member's epoch, which new partitions get.</param>
-    public PartitionEpochs For(PartitionSet held, int epoch) =>
-        Of(held.Select(partition => (partition, _epochs.GetValueOrDefault(partition, epoch))));
+    public PartitionEpochs For(PartitionSet partitions, int epoch) =>
+        Of(partitions.Select(partition => (partition, _epochs.GetValueOrDefault(partition, epoch))));
 
     public override string ToString() =>
         string.Join(' ', _epochs.OrderBy(epoch => epoch.Key).Select(epoch => $"{epoch.Key.Topic}:{epoch.Key.Partition}@{epoch.Value}"));

@@ -11,28 +11,33 @@ internal sealed class RangeAssignor : IPartitionAssignor
 
     public IReadOnlyDictionary<string, PartitionSet> Assign(IReadOnlyList<Subscriber> members)
     {
-        var shares = members.ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
+        var assignments = members.ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
 
         // A static member keeps its place when it comes back under another id; static members come first.
-        var subscribers = members
+        var orderedMembers = members
             .OrderBy(member => member.InstanceId is null)
-            .ThenBy(member => member.InstanceId ?? member.Id, StringComparer.Ordinal)
-            .SelectMany(member => member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Member: member.Id)))
-            .GroupBy(entry => (entry.Id, entry.Length), entry => entry.Member);
-        foreach (var topic in subscribers)
+            .ThenBy(member => member.InstanceId ?? member.Id, StringComparer.Ordinal);
+        var subscribersByTopic = orderedMembers
+            .SelectMany(member => member.Topics.Select(topic => (Topic: topic, MemberId: member.Id)))
+            .GroupBy(entry => (entry.Topic.Id, PartitionCount: entry.Topic.Partitions.Length), entry => entry.MemberId);
+        foreach (var subscribers in subscribersByTopic)
         {
-            var eligible = topic.ToList();
-            var (least, larger) = Math.DivRem(topic.Key.Length, eligible.Count);
-            var next = 0;
-            for (var index = 0; index < eligible.Count; index++)
+            var topic = subscribers.Key;
+            var memberIds = subscribers.ToList();
+            var (minRangeSize, largerRangeCount) = Math.DivRem(topic.PartitionCount, memberIds.Count);
+            var rangeStart = 0;
+            for (var index = 0; index < memberIds.Count; index++)
             {
-                for (var end = next + least + (index < larger ? 1 : 0); next < end; next++)
+                var rangeSize = index < largerRangeCount ? minRangeSize + 1 : minRangeSize;
+                for (var partition = rangeStart; partition < rangeStart + rangeSize; partition++)
                 {
-                    shares[eligible[index]].Add(new PartitionId(topic.Key.Id, next));
+                    assignments[memberIds[index]].Add(new PartitionId(topic.Id, partition));
                 }
+
+                rangeStart += rangeSize;
             }
         }
 
-        return shares.ToDictionary(share => share.Key, share => PartitionSet.Of(share.Value), StringComparer.Ordinal);
+        return assignments.ToDictionary(pair => pair.Key, pair => PartitionSet.Of(pair.Value), StringComparer.Ordinal);
     }
 }

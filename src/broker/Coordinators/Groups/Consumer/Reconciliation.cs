@@ -40,14 +40,20 @@ internal static class Reconciliation
         // The member's own partitions count as free: they were in Revoking, and the member has just revoked them.
         var free = target.Except(kept).Where(partition => group.IsFree(partition, member.Id));
         var isComplete = kept.Count + free.Count == target.Count;
-        return Move(member, group.AssignmentEpoch, isComplete ? MemberState.Stable : MemberState.Waiting, kept.Union(free), PartitionSet.Empty);
+        var state = isComplete ? MemberState.Stable : MemberState.Waiting;
+        return Move(member, group.AssignmentEpoch, state, kept.Union(free), PartitionSet.Empty);
     }
 
     private static bool MayOwn(PartitionSet revoked, PartitionSet? owned) => owned is null || owned.Overlaps(revoked);
 
     private static ConsumerMember Move(ConsumerMember member, int epoch, MemberState state, PartitionSet share, PartitionSet revoking)
     {
-        var moved = member with { Epoch = epoch, State = state, Share = share, Revoking = revoking };
-        return moved.HasSameAssignment(member) ? member : moved with { PreviousEpoch = member.Epoch, Since = member.Since.For(moved.Held, epoch) };
+        var updated = member with { Epoch = epoch, State = state, Share = share, Revoking = revoking };
+        if (updated.HasSameAssignment(member))
+        {
+            return member;
+        }
+
+        return updated with { PreviousEpoch = member.Epoch, Since = member.Since.For(updated.Held, epoch) };
     }
 }

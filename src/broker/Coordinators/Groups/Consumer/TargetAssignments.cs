@@ -21,15 +21,21 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     /// <param name="maySee">Whether the member is authorized to see a topic that its regular expression matches.</param>
     public void Subscribe(ConsumerGroup group, ConsumerMember member, Func<string, bool> maySee, in Step step)
     {
-        var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former) || member.Pattern != former.Pattern
+        var isChanged = !group.TryGetMember(member.Id, out var former)
+            || !member.HasTopicsOf(former)
+            || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
         group.Write(member, step);
         // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next heartbeat.
         var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
-        if (!isDeferred && member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
+        if (!isDeferred && member.Pattern is { } pattern)
         {
-            group.WritePattern(pattern, resolved, step);
-            isChanged = true;
+            var resolved = group.Patterns.Resolve(pattern, maySee, step);
+            if (resolved is not null)
+            {
+                group.WritePattern(pattern, resolved, step);
+                isChanged = true;
+            }
         }
 
         if (former?.Pattern != member.Pattern)
@@ -58,19 +64,17 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     /// </param>
     public GroupError? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {
-        var isDue = (group.Members.Count == 1 && !isResubscribed)
-            || Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var skipsInterval = group.Members.Count == 1 && !isResubscribed;
+        var assignmentAgeMs = Math.Abs(step.WallTimeMs - group.AssignedAtMs);
+        var isDue = skipsInterval
+            || assignmentAgeMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return null;
         }
 
         var cluster = step.Cluster;
-        var subscribers = group.Members.Select(member => new Subscriber(
-            member.Id,
-            member.InstanceId,
-            [.. group.SubscriptionOf(member).Order(StringComparer.Ordinal).Select(name => cluster.FindTopic(name)).OfType<TopicImage>()],
-            group.TargetOf(member.Id))).ToList();
+        var subscribers = group.Members.Select(member => CreateSubscriber(group, member, cluster)).ToList();
         var targets = AssignorOf(group).Assign(subscribers);
         var bytes = targets.Sum(target =>
             (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesOfPartition));
@@ -83,6 +87,15 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 
         group.WriteTargets(targets, step);
         return null;
+    }
+
+    private static Subscriber CreateSubscriber(ConsumerGroup group, ConsumerMember member, MetadataImage cluster)
+    {
+        var existingTopics = group.SubscriptionOf(member)
+            .Order(StringComparer.Ordinal)
+            .Select(cluster.FindTopic)
+            .OfType<TopicImage>();
+        return new Subscriber(member.Id, member.InstanceId, [.. existingTopics], group.TargetOf(member.Id));
     }
 
     /// <summary>The assignor that most members ask for. In a tie, the first in the broker's settings wins.</summary>

@@ -33,9 +33,17 @@ internal sealed class TopicPatterns
 
     public IReadOnlyList<string> TopicsOf(string pattern) => _resolved.TryGetValue(pattern, out var resolved) ? resolved.Topics : [];
 
-    public static GroupError? Check(string pattern) => Compile(pattern, out var problem) is null
-        ? new GroupError(ErrorCode.InvalidRegularExpression, $"The subscription's pattern `{pattern}` cannot be read as RE2: {problem}")
-        : null;
+    public static GroupError? Check(string pattern)
+    {
+        if (Compile(pattern, out var problem) is not null)
+        {
+            return null;
+        }
+
+        return new GroupError(
+            ErrorCode.InvalidRegularExpression,
+            $"The subscription's pattern `{pattern}` cannot be read as RE2: {problem}");
+    }
 
     /// <summary>Matches an expression against the cluster's topics, if they have changed since the last match.</summary>
     /// <returns>Null if it matches what it did before.</returns>
@@ -43,19 +51,25 @@ internal sealed class TopicPatterns
     {
         var topics = step.Cluster.TopicsByName;
         var former = _resolved.GetValueOrDefault(pattern);
-        if (former is not null && _compared.TryGetValue(pattern, out var last)
-            && step.Now - last.At < (ReferenceEquals(last.Topics, topics) ? MaxInterval : MinInterval))
+        if (former is not null && _compared.TryGetValue(pattern, out var lastMatch))
         {
-            return null;
+            var interval = ReferenceEquals(lastMatch.Topics, topics) ? MaxInterval : MinInterval;
+            if (step.Now - lastMatch.At < interval)
+            {
+                return null;
+            }
         }
 
         _compared[pattern] = (topics, step.Now);
         // A stored expression that this version refuses matches no topic, and must not stop its group.
         var regex = Compile(pattern, out _);
         var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name)).Order(StringComparer.Ordinal).ToList();
-        return former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal)
-            ? null
-            : new ResolvedPattern(matching, step.Cluster.Offset, step.WallTimeMs);
+        if (former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal))
+        {
+            return null;
+        }
+
+        return new ResolvedPattern(matching, step.Cluster.Offset, step.WallTimeMs);
     }
 
     public void Set(string pattern, ResolvedPattern? resolved)
@@ -75,11 +89,17 @@ internal sealed class TopicPatterns
     /// <returns>Null if the expression is refused.</returns>
     private static RegularExpression? Compile(string pattern, out string problem)
     {
+        if (pattern.Length > MaxPatternLength)
+        {
+            problem = $"it has more than {MaxPatternLength} characters.";
+            return null;
+        }
+
         try
         {
-            var regex = pattern.Length > MaxPatternLength ? null : new RegularExpression(pattern, RegexDialect.Re2, true, Timeout.InfiniteTimeSpan);
-            problem = regex is null ? $"it has more than {MaxPatternLength} characters." : "it looks around, refers to a group, or repeats too much.";
-            return regex is { IsLinear: true } ? regex : null;
+            var regex = new RegularExpression(pattern, RegexDialect.Re2, true, Timeout.InfiniteTimeSpan);
+            problem = "it looks around, refers to a group, or repeats too much.";
+            return regex.IsLinear ? regex : null;
         }
         catch (FormatException e)
         {

@@ -20,30 +20,18 @@ internal sealed class UniformAssignor : IPartitionAssignor
             .OrderBy(topic => topic.Key.Id)
             .ToDictionary(topic => topic.Key, topic => topic.ToList());
         var owners = Keep(shares, subscribers.Keys);
-        var isShared = subscribers.Values.All(topic => topic.Count == shares.Count);
-        if (isShared)
+        var hasEqualSubscriptions = subscribers.Values.All(topic => topic.Count == shares.Count);
+        if (hasEqualSubscriptions)
         {
             Trim(shares, subscribers.Keys.Sum(topic => topic.Length), owners);
         }
 
         foreach (var (topic, eligible) in subscribers)
         {
-            // The member with the fewest partitions comes first; in a tie, the earlier member.
-            var queue = new PriorityQueue<Share, (int Count, int Order)>(eligible.Select((share, order) => (share, (share.Partitions.Count, order))));
-            for (var partition = 0; partition < topic.Length; partition++)
-            {
-                var id = new PartitionId(topic.Id, partition);
-                if (!owners.ContainsKey(id))
-                {
-                    queue.TryDequeue(out var least, out var priority);
-                    least!.Partitions.Add(id);
-                    owners.Add(id, least);
-                    queue.Enqueue(least, (least.Partitions.Count, priority.Order));
-                }
-            }
+            AssignUnownedPartitions(topic.Id, topic.Length, eligible, owners);
         }
 
-        if (!isShared)
+        if (!hasEqualSubscriptions)
         {
             Balance(subscribers, owners);
         }
@@ -51,17 +39,36 @@ internal sealed class UniformAssignor : IPartitionAssignor
         return shares.ToDictionary(share => share.Member.Id, share => PartitionSet.Of(share.Partitions), StringComparer.Ordinal);
     }
 
+    private static void AssignUnownedPartitions(
+        Guid topicId, int partitionCount, List<Share> subscribers, Dictionary<PartitionId, Share> owners)
+    {
+        // The member with the fewest partitions comes first; in a tie, the earlier member.
+        var queue = new PriorityQueue<Share, (int Count, int Order)>(
+            subscribers.Select((share, order) => (share, (share.Partitions.Count, order))));
+        for (var partition = 0; partition < partitionCount; partition++)
+        {
+            var id = new PartitionId(topicId, partition);
+            if (!owners.ContainsKey(id))
+            {
+                queue.TryDequeue(out var leastLoaded, out var priority);
+                leastLoaded!.Partitions.Add(id);
+                owners.Add(id, leastLoaded);
+                queue.Enqueue(leastLoaded, (leastLoaded.Partitions.Count, priority.Order));
+            }
+        }
+    }
+
     /// <summary>Lets each member keep its current partitions of the topics that it still subscribes to.</summary>
     private static Dictionary<PartitionId, Share> Keep(List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
     {
-        var lengths = topics.ToDictionary(topic => topic.Id, topic => topic.Length);
-        var owners = new Dictionary<PartitionId, Share>(lengths.Values.Sum());
+        var partitionCounts = topics.ToDictionary(topic => topic.Id, topic => topic.Length);
+        var owners = new Dictionary<PartitionId, Share>(partitionCounts.Values.Sum());
         foreach (var share in shares)
         {
             var subscribed = share.Member.Topics.Select(topic => topic.Id).ToHashSet();
             foreach (var partition in share.Member.Current)
             {
-                if (subscribed.Contains(partition.Topic) && partition.Partition < lengths[partition.Topic] && owners.TryAdd(partition, share))
+                if (subscribed.Contains(partition.Topic) && partition.Partition < partitionCounts[partition.Topic] && owners.TryAdd(partition, share))
                 {
                     share.Partitions.Add(partition);
                 }
@@ -74,13 +81,17 @@ internal sealed class UniformAssignor : IPartitionAssignor
     /// <summary>
     /// Takes partitions away from members that have more than an equal part. Only for groups whose members all subscribe to the same topics.
     /// </summary>
-    private static void Trim(List<Share> shares, int partitions, Dictionary<PartitionId, Share> owners)
+    private static void Trim(List<Share> shares, int partitionCount, Dictionary<PartitionId, Share> owners)
     {
-        var (least, larger) = Math.DivRem(partitions, shares.Count);
+        var (minQuota, extraPartitions) = Math.DivRem(partitionCount, shares.Count);
         foreach (var share in shares.OrderByDescending(share => share.Partitions.Count))
         {
-            var quota = least + (larger > 0 ? 1 : 0);
-            larger -= share.Partitions.Count >= quota && larger > 0 ? 1 : 0;
+            var quota = extraPartitions > 0 ? minQuota + 1 : minQuota;
+            if (extraPartitions > 0 && share.Partitions.Count >= quota)
+            {
+                extraPartitions--;
+            }
+
             while (share.Partitions.Count > quota)
             {
                 owners.Remove(share.Partitions[^1]);
@@ -102,12 +113,12 @@ internal sealed class UniformAssignor : IPartitionAssignor
                 {
                     var id = new PartitionId(topic.Id, partition);
                     var owner = owners[id];
-                    var least = eligible.MinBy(share => share.Partitions.Count)!;
-                    if (owner.Partitions.Count > least.Partitions.Count + 1)
+                    var leastLoaded = eligible.MinBy(share => share.Partitions.Count)!;
+                    if (owner.Partitions.Count > leastLoaded.Partitions.Count + 1)
                     {
                         owner.Partitions.Remove(id);
-                        least.Partitions.Add(id);
-                        owners[id] = least;
+                        leastLoaded.Partitions.Add(id);
+                        owners[id] = leastLoaded;
                         hasMoved = true;
                     }
                 }

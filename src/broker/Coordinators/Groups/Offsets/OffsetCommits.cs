@@ -31,14 +31,20 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         var response = new OffsetCommitResponse();
         foreach (var topic in request.Topics)
         {
-            var responded = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
-            response.Topics.Add(responded);
+            var topicResponse = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
+            response.Topics.Add(topicResponse);
             foreach (var partition in topic.Partitions)
             {
-                responded.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
+                var partitionError = error;
+                if (error == ErrorCode.None)
+                {
+                    partitionError = Commit(ref group, request, producer, topic, partition, step);
+                }
+
+                topicResponse.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
                 {
                     PartitionIndex = partition.PartitionIndex,
-                    ErrorCode = error == ErrorCode.None ? Commit(ref group, request, producer, topic, partition, step) : error,
+                    ErrorCode = partitionError,
                 });
             }
         }
@@ -72,12 +78,26 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static ErrorCode Check(Group? group, OffsetCommitRequest request, short version) =>
-        group is not null ? group.CheckCommit(request, version)
-        : Names.IsTooLong(request.GroupId) ? ErrorCode.InvalidGroupId
-        : request.GenerationIdOrMemberEpoch < 0 ? ErrorCode.None
-        : version >= CommitKnowsGroupIdNotFound ? ErrorCode.GroupIdNotFound
-        : ErrorCode.IllegalGeneration;
+    private static ErrorCode Check(Group? group, OffsetCommitRequest request, short version)
+    {
+        if (group is not null)
+        {
+            return group.CheckCommit(request, version);
+        }
+
+        if (Names.IsTooLong(request.GroupId))
+        {
+            return ErrorCode.InvalidGroupId;
+        }
+
+        // A commit without a generation does not come from a member, and creates the group.
+        if (request.GenerationIdOrMemberEpoch < 0)
+        {
+            return ErrorCode.None;
+        }
+
+        return version >= CommitKnowsGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
+    }
 
     private ErrorCode Check(Group? group, OffsetCommitRequest request, TransactionalProducer producer)
     {
@@ -87,10 +107,16 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         }
 
         // Before version 3 the request does not say which member sends it.
-        if ((request.GenerationIdOrMemberEpoch >= 0 || request.MemberId.Length > 0 || request.GroupInstanceId is not null)
-            && (group?.CheckTransactionalCommit(request) ?? ErrorCode.IllegalGeneration) is var error and not ErrorCode.None)
+        var identifiesMember = request.GenerationIdOrMemberEpoch >= 0
+            || request.MemberId.Length > 0
+            || request.GroupInstanceId is not null;
+        if (identifiesMember)
         {
-            return error;
+            var error = group?.CheckTransactionalCommit(request) ?? ErrorCode.IllegalGeneration;
+            if (error != ErrorCode.None)
+            {
+                return error;
+            }
         }
 
         return groups.InTransactions.Check(producer);
@@ -109,17 +135,23 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             return ErrorCode.OffsetMetadataTooLarge;
         }
 
+        var sourceOffset = -1L;
+        var isMirrored = step.Cluster.Mirrors.Find(topic.TopicId) is not null;
+        if (isMirrored
+            && OffsetCopyHandler.Find(group, topic.Name, topic.TopicId, partition.PartitionIndex) is { } former)
+        {
+            sourceOffset = former.SourceOffset;
+        }
+
         var committed = OffsetRecords.AsStored(new CommittedOffset(
             partition.CommittedOffset,
-            partition.CommittedLeaderEpoch < 0 ? -1 : partition.CommittedLeaderEpoch,
+            Math.Max(partition.CommittedLeaderEpoch, -1),
             partition.CommittedMetadata ?? "",
             step.WallTimeMs,
             ExpiryOf(request.RetentionTimeMs, step.WallTimeMs),
             topic.TopicId)
         {
-            SourceOffset = step.Cluster.Mirrors.Find(topic.TopicId) is null
-                ? -1
-                : OffsetCopyHandler.Find(group, topic.Name, topic.TopicId, partition.PartitionIndex)?.SourceOffset ?? -1,
+            SourceOffset = sourceOffset,
         });
         if (producer is not null)
         {
@@ -137,18 +169,26 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         return ErrorCode.None;
     }
 
-    private static long? ExpiryOf(long retentionTimeMs, long nowMs) =>
-        retentionTimeMs == NoRetentionTime ? null : (long)Int128.Clamp((Int128)nowMs + retentionTimeMs, 0, long.MaxValue);
+    private static long? ExpiryOf(long retentionTimeMs, long nowMs)
+    {
+        if (retentionTimeMs == NoRetentionTime)
+        {
+            return null;
+        }
+
+        // The client chooses the retention time, so the sum may overflow a long.
+        return (long)Int128.Clamp((Int128)nowMs + retentionTimeMs, 0, long.MaxValue);
+    }
 
     private static long MaxBytesOf(OffsetCommitRequest request, in Step step)
     {
         var bytes = 0L;
         foreach (var topic in request.Topics)
         {
-            var ofSource = step.Cluster.Mirrors.Find(topic.TopicId) is null ? 0 : OffsetRecords.MaxBytesOfSource;
+            var mirrorBytes = step.Cluster.Mirrors.Find(topic.TopicId) is null ? 0 : OffsetRecords.MaxBytesOfSource;
             foreach (var partition in topic.Partitions)
             {
-                bytes += ofSource + OffsetRecords.MaxBytesOfOffset(request.GroupId, topic.Name, partition.CommittedMetadata ?? "");
+                bytes += mirrorBytes + OffsetRecords.MaxBytesOfOffset(request.GroupId, topic.Name, partition.CommittedMetadata ?? "");
             }
         }
 
@@ -159,16 +199,21 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         Group group, OffsetDeleteRequest.OffsetDeleteRequestTopic topic, in Step step)
     {
         var isSubscribed = group.IsSubscribedTo(topic.Name);
-        var responded = new OffsetDeleteResponse.OffsetDeleteResponseTopic { Name = topic.Name };
+        var topicResponse = new OffsetDeleteResponse.OffsetDeleteResponseTopic { Name = topic.Name };
         foreach (var partition in topic.Partitions)
         {
-            responded.Partitions.Add(new OffsetDeleteResponse.OffsetDeleteResponsePartition
+            topicResponse.Partitions.Add(new OffsetDeleteResponse.OffsetDeleteResponsePartition
             {
                 PartitionIndex = partition.PartitionIndex,
                 ErrorCode = isSubscribed ? ErrorCode.GroupSubscribedToTopic : ErrorCode.None,
             });
-            if (!isSubscribed && (group.Offsets.TryGet(topic.Name, partition.PartitionIndex, out _)
-                || groups.InTransactions.Has(group.Id, topic.Name, partition.PartitionIndex)))
+            if (isSubscribed)
+            {
+                continue;
+            }
+
+            if (group.Offsets.TryGet(topic.Name, partition.PartitionIndex, out _)
+                || groups.InTransactions.Has(group.Id, topic.Name, partition.PartitionIndex))
             {
                 groups.InTransactions.Supersede(group.Id, topic.Name, partition.PartitionIndex);
                 group.Offsets.Remove(topic.Name, partition.PartitionIndex);
@@ -176,6 +221,6 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             }
         }
 
-        return responded;
+        return topicResponse;
     }
 }

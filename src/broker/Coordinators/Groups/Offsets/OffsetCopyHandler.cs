@@ -7,36 +7,46 @@ namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>CopyGroupOffsets: a mirror reads and sets the offsets of groups on its topics, also while the groups have members.</summary>
 /// <remarks>
-/// The mirror decides which offset holds. Each change names the state that it was decided on, and is skipped if that state is gone: so neither a
-/// slow mirror nor two at once overwrite a later offset. A share group has its offsets at the share coordinators, and here only what was copied.
+/// The mirror decides which offset is valid. Each change is a compare-and-set: it is skipped unless the stored offset
+/// is the one that the mirror has read. So neither a slow mirror nor two concurrent mirrors overwrite a later offset.
+/// The share coordinators store the offsets of a share group; this coordinator stores only what was copied.
 /// </remarks>
 internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable groups)
 {
     private const long None = -1;
 
     /// <summary>The offset of a partition, unless it was committed for an earlier topic of the same name.</summary>
-    public static CommittedOffset? Find(Group? group, string topic, Guid topicId, int partition) =>
-        group is not null && group.Offsets.TryGet(topic, partition, out var found) && (found.TopicId == topicId || found.TopicId == Guid.Empty)
-            ? found
-            : null;
+    public static CommittedOffset? Find(Group? group, string topic, Guid topicId, int partition)
+    {
+        if (group is null || !group.Offsets.TryGet(topic, partition, out var committed))
+        {
+            return null;
+        }
+
+        var isSameTopic = committed.TopicId == topicId || committed.TopicId == Guid.Empty;
+        return isSameTopic ? committed : null;
+    }
 
     public void Handle(in CoordinatorRequest envelope, CopyGroupOffsetsRequest request, in Step step)
     {
         var response = new CopyGroupOffsetsResponse();
-        var budget = (long)settings.MaxBatchBytes;
-        foreach (var asked in request.Groups)
+        var remainingBytes = (long)settings.MaxBatchBytes;
+        foreach (var groupRequest in request.Groups)
         {
-            groups.TryGet(asked.GroupId, out var group);
-            var result = new CopyGroupOffsetsResponse.CopiedGroup { GroupId = asked.GroupId, ErrorCode = Check(group, asked) };
+            groups.TryGet(groupRequest.GroupId, out var group);
+            var result = new CopyGroupOffsetsResponse.CopiedGroup { GroupId = groupRequest.GroupId, ErrorCode = Check(group, groupRequest) };
             response.Groups.Add(result);
             if (result.ErrorCode != ErrorCode.None)
             {
                 continue;
             }
 
-            foreach (var change in asked.Changes)
+            foreach (var change in groupRequest.Changes)
             {
-                result.Skipped += TryApply(ref group, asked, change, ref budget, step) ? 0 : 1;
+                if (!TryApply(ref group, groupRequest, change, ref remainingBytes, step))
+                {
+                    result.Skipped++;
+                }
             }
 
             Describe(group, result, step);
@@ -45,11 +55,26 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static ErrorCode Check(Group? group, CopyGroupOffsetsRequest.GroupChanges asked) =>
-        asked.GroupId.Length == 0 || Names.IsTooLong(asked.GroupId) ? ErrorCode.InvalidGroupId
-        : asked.Changes.Exists(change => Names.IsTooLong(change.Metadata)) ? ErrorCode.OffsetMetadataTooLarge
-        : asked.Changes.Count > 0 && asked.IsShare != group is ShareGroup ? ErrorCode.GroupIdNotFound
-        : ErrorCode.None;
+    private static ErrorCode Check(Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest)
+    {
+        if (groupRequest.GroupId.Length == 0 || Names.IsTooLong(groupRequest.GroupId))
+        {
+            return ErrorCode.InvalidGroupId;
+        }
+
+        if (groupRequest.Changes.Exists(change => Names.IsTooLong(change.Metadata)))
+        {
+            return ErrorCode.OffsetMetadataTooLarge;
+        }
+
+        var isShareGroup = group is ShareGroup;
+        if (groupRequest.Changes.Count > 0 && groupRequest.IsShare != isShareGroup)
+        {
+            return ErrorCode.GroupIdNotFound;
+        }
+
+        return ErrorCode.None;
+    }
 
     private static void Describe(Group? group, CopyGroupOffsetsResponse.CopiedGroup response, in Step step)
     {
@@ -83,41 +108,83 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
     }
 
     private bool TryApply(
-        ref Group? group, CopyGroupOffsetsRequest.GroupChanges asked, CopyGroupOffsetsRequest.OffsetChange change, ref long budget, in Step step)
+        ref Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest, CopyGroupOffsetsRequest.OffsetChange change, ref long remainingBytes, in Step step)
     {
+        if (step.Cluster.FindTopic(change.TopicId) is not { } topic || topic.Find(change.PartitionIndex) is null)
+        {
+            return false;
+        }
+
+        if (step.Cluster.Mirrors.Find(topic.Id)?.Epoch != change.TopicEpoch)
+        {
+            return false;
+        }
+
         // A record outside of a transaction would discard the offset that an open one has committed here.
-        if (step.Cluster.FindTopic(change.TopicId) is not { } topic || topic.Find(change.PartitionIndex) is null
-            || step.Cluster.Mirrors.Find(topic.Id)?.Epoch != change.TopicEpoch
-            || groups.InTransactions.Has(asked.GroupId, topic.Name, change.PartitionIndex))
+        if (groups.InTransactions.Has(groupRequest.GroupId, topic.Name, change.PartitionIndex))
         {
             return false;
         }
 
         var former = Find(group, topic.Name, topic.Id, change.PartitionIndex);
-        var keepsOffset = change.Offset == None;
-        if ((former?.SourceOffset ?? None) != change.FormerSourceOffset
-            || (keepsOffset ? former is null : (former?.Offset ?? None) != change.FormerOffset || (former?.IsCopied ?? false) != change.WasCopied))
+        if (!IsExpectedState(former, change))
         {
             return false;
         }
 
-        // The source's leader epochs mean nothing in this cluster's logs. Only records without an expiry of their own can hold the source's offset.
-        var next = keepsOffset
-            ? former!.Value with { SourceOffset = change.SourceOffset, ExpireTimestampMs = null, TopicId = topic.Id }
-            : new CommittedOffset(change.Offset, LeaderEpoch: -1, change.Metadata, step.WallTimeMs, ExpireTimestampMs: null, topic.Id)
-            {
-                SourceOffset = change.SourceOffset,
-                IsCopied = change.IsCopied,
-            };
-        budget -= OffsetRecords.MaxBytesOfOffset(asked.GroupId, topic.Name, next.Metadata) + OffsetRecords.MaxBytesOfSource;
-        if (budget < 0)
+        var next = CreateChangedOffset(former, change, topic.Id, step.WallTimeMs);
+        remainingBytes -= OffsetRecords.MaxBytesOfOffset(groupRequest.GroupId, topic.Name, next.Metadata) + OffsetRecords.MaxBytesOfSource;
+        if (remainingBytes < 0)
         {
             return false;
         }
 
-        group ??= groups.ForOffsets(asked.GroupId);
+        group ??= groups.ForOffsets(groupRequest.GroupId);
         group.Offsets.Set(topic.Name, change.PartitionIndex, next);
         step.Effects.Append(OffsetRecords.OfOffset(group.Id, topic.Name, change.PartitionIndex, next));
         return true;
+    }
+
+    private static bool KeepsOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == None;
+
+    private static bool IsExpectedState(CommittedOffset? stored, CopyGroupOffsetsRequest.OffsetChange change)
+    {
+        var sourceOffset = stored?.SourceOffset ?? None;
+        if (sourceOffset != change.FormerSourceOffset)
+        {
+            return false;
+        }
+
+        if (KeepsOffset(change))
+        {
+            return stored is not null;
+        }
+
+        var offset = stored?.Offset ?? None;
+        var isCopied = stored?.IsCopied ?? false;
+        return offset == change.FormerOffset && isCopied == change.WasCopied;
+    }
+
+    private static CommittedOffset CreateChangedOffset(
+        CommittedOffset? former, CopyGroupOffsetsRequest.OffsetChange change, Guid topicId, long nowMs)
+    {
+        if (KeepsOffset(change))
+        {
+            // Only records without an expiry of their own can hold the source's offset.
+            return former!.Value with
+            {
+                SourceOffset = change.SourceOffset,
+                ExpireTimestampMs = null,
+                TopicId = topicId,
+            };
+        }
+
+        // The source's leader epochs mean nothing in this cluster's logs.
+        return new CommittedOffset(
+            change.Offset, LeaderEpoch: -1, change.Metadata, nowMs, ExpireTimestampMs: null, topicId)
+        {
+            SourceOffset = change.SourceOffset,
+            IsCopied = change.IsCopied,
+        };
     }
 }

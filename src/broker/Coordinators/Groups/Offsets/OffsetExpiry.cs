@@ -92,7 +92,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 
         foreach (var (partition, committed) in partitions.ToArray())
         {
-            // What is still pending is of a new topic with this name, and the tombstone would discard it. Fetches tell the old offset by its id.
+            // An offset that is still pending belongs to a new topic with this name, and a tombstone would discard it.
+            // OffsetFetch recognizes the old offset by its topic id.
             var mayStay = committed.TopicId != Guid.Empty && groups.InTransactions.Has(group.Id, topic.Name, partition);
             if (budget > 0 && IsOf(topic, committed) && !mayStay)
             {
@@ -134,7 +135,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             }
         }
 
-        if (group.Offsets.IsEmpty && group.State == GroupState.Empty && !group.IsAwaited && budget > 0)
+        var isUnused = group.Offsets.IsEmpty && group.State == GroupState.Empty && !group.IsAwaited;
+        if (isUnused && budget > 0)
         {
             groups.Remove(group.Id);
             group.Remove(step);
@@ -150,6 +152,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         }
 
         // Count from the later time: a topic without new records has an old last commit, which the group may still need.
-        return nowMs - Math.Max(group.EmptySinceMs ?? 0, committed.CommitTimestampMs) >= settings.OffsetsRetention.TotalMilliseconds;
+        var retentionStartMs = Math.Max(group.EmptySinceMs ?? 0, committed.CommitTimestampMs);
+        return nowMs - retentionStartMs >= settings.OffsetsRetention.TotalMilliseconds;
     }
 }

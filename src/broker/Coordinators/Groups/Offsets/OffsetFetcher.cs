@@ -18,34 +18,51 @@ internal sealed class OffsetFetcher(GroupTable groups)
     public void Handle(in CoordinatorRequest envelope, OffsetFetchRequest request, in Step step)
     {
         var response = new OffsetFetchResponse();
-        foreach (var wanted in request.Groups)
+        foreach (var groupRequest in request.Groups)
         {
-            groups.TryGet(wanted.GroupId, out var group);
-            if (group?.CheckFetch(wanted.MemberId, wanted.MemberEpoch) is { } error and not ErrorCode.None)
+            groups.TryGet(groupRequest.GroupId, out var group);
+            var error = group?.CheckFetch(groupRequest.MemberId, groupRequest.MemberEpoch) ?? ErrorCode.None;
+            if (error != ErrorCode.None)
             {
-                response.Groups.Add(new OffsetFetchResponse.OffsetFetchResponseGroup { GroupId = wanted.GroupId, ErrorCode = error });
+                response.Groups.Add(new OffsetFetchResponse.OffsetFetchResponseGroup { GroupId = groupRequest.GroupId, ErrorCode = error });
                 continue;
             }
 
-            // What a share group holds here are a mirror's notes, and no offsets to read from.
-            group = group is ShareGroup ? null : group;
-            var responded = new OffsetFetchResponse.OffsetFetchResponseGroup
+            // The offsets stored here for a share group only record what a mirror has copied.
+            if (group is ShareGroup)
             {
-                GroupId = wanted.GroupId,
-                Topics = wanted.Topics is null ? AllOf(group) : wanted.Topics.ConvertAll(topic => TopicOf(group, topic)),
-            };
-            if (request.RequireStable && groups.InTransactions.HasAny(wanted.GroupId))
-            {
-                responded.Topics.ForEach(topic => topic.Partitions = topic.Partitions.ConvertAll(partition =>
-                    groups.InTransactions.Has(wanted.GroupId, topic.Name, partition.PartitionIndex)
-                        ? Missing(partition.PartitionIndex, ErrorCode.UnstableOffsetCommit)
-                        : partition));
+                group = null;
             }
 
-            response.Groups.Add(responded);
+            var groupResponse = new OffsetFetchResponse.OffsetFetchResponseGroup
+            {
+                GroupId = groupRequest.GroupId,
+                Topics = groupRequest.Topics is null ? AllOf(group) : groupRequest.Topics.ConvertAll(topic => TopicOf(group, topic)),
+            };
+            if (request.RequireStable && groups.InTransactions.HasAny(groupRequest.GroupId))
+            {
+                HideUnstableOffsets(groupResponse);
+            }
+
+            response.Groups.Add(groupResponse);
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
+    }
+
+    private void HideUnstableOffsets(OffsetFetchResponse.OffsetFetchResponseGroup groupResponse)
+    {
+        foreach (var topic in groupResponse.Topics)
+        {
+            for (var index = 0; index < topic.Partitions.Count; index++)
+            {
+                var partition = topic.Partitions[index].PartitionIndex;
+                if (groups.InTransactions.Has(groupResponse.GroupId, topic.Name, partition))
+                {
+                    topic.Partitions[index] = Missing(partition, ErrorCode.UnstableOffsetCommit);
+                }
+            }
+        }
     }
 
     /// <summary>
@@ -73,15 +90,25 @@ internal sealed class OffsetFetcher(GroupTable groups)
         return topics;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopics TopicOf(Group? group, OffsetFetchRequest.OffsetFetchRequestTopics wanted) => new()
+    private static OffsetFetchResponse.OffsetFetchResponseTopics TopicOf(Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic) => new()
     {
-        Name = wanted.Name,
-        TopicId = wanted.TopicId,
-        Partitions = wanted.PartitionIndexes.ConvertAll(partition =>
-            group is not null && group.Offsets.TryGet(wanted.Name, partition, out var committed) && IsOf(committed, wanted.TopicId)
-                ? Found(partition, committed)
-                : Missing(partition)),
+        Name = topic.Name,
+        TopicId = topic.TopicId,
+        Partitions = topic.PartitionIndexes.ConvertAll(partition => FetchOffset(group, topic, partition)),
     };
+
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions FetchOffset(
+        Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic, int partition)
+    {
+        if (group is not null
+            && group.Offsets.TryGet(topic.Name, partition, out var committed)
+            && IsOf(committed, topic.TopicId))
+        {
+            return Found(partition, committed);
+        }
+
+        return Missing(partition);
+    }
 
     /// <summary>An offset of a deleted topic does not apply to a new topic with the same name.</summary>
     private static bool IsOf(in CommittedOffset committed, Guid topicId) =>

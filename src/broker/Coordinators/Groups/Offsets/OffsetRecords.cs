@@ -37,10 +37,15 @@ internal static class OffsetRecords
         new(OffsetKey(groupId, topic, partition), Value: null);
 
     /// <summary>What a replay of the record gives: the version that carries an expiry drops the fields of later versions.</summary>
-    public static CommittedOffset AsStored(in CommittedOffset committed) =>
-        committed.ExpireTimestampMs is null
-            ? committed
-            : committed with { LeaderEpoch = -1, TopicId = Guid.Empty, SourceOffset = -1, IsCopied = false };
+    public static CommittedOffset AsStored(in CommittedOffset committed)
+    {
+        if (committed.ExpireTimestampMs is null)
+        {
+            return committed;
+        }
+
+        return committed with { LeaderEpoch = -1, TopicId = Guid.Empty, SourceOffset = -1, IsCopied = false };
+    }
 
     /// <summary>An upper bound of what one committed offset takes in a batch.</summary>
     public static long MaxBytesOfOffset(string groupId, string topic, string metadata) =>

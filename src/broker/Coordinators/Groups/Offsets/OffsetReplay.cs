@@ -10,12 +10,12 @@ internal sealed class OffsetReplay(GroupTable groups)
     /// <summary>Replays an offset that takes effect only when the producer's transaction commits.</summary>
     public bool ReplayInTransaction(TransactionalProducer producer, ReadOnlyMemory<byte> keyBody, byte[]? value)
     {
-        if (!TryReadOffset(keyBody, value, out var offset, out var committed) || committed is null)
+        if (!TryReadOffset(keyBody, value, out var key, out var committed) || committed is null)
         {
             return false;
         }
 
-        groups.InTransactions.Set(producer, offset.Group, offset.Topic, offset.Partition, committed.Value);
+        groups.InTransactions.Set(producer, key.Group, key.Topic, key.Partition, committed.Value);
         return true;
     }
 
@@ -58,12 +58,12 @@ internal sealed class OffsetReplay(GroupTable groups)
             return true;
         }
 
-        if (!RecordPrefix.TryReadValue(value, out OffsetCommitValue? read))
+        if (!RecordPrefix.TryReadValue(value, out OffsetCommitValue? recorded))
         {
             return false;
         }
 
-        committed = OffsetRecords.ToOffset(read);
+        committed = OffsetRecords.ToOffset(recorded);
         return true;
     }
 }

@@ -41,7 +41,8 @@ internal sealed class StoredGroupOffsets
     {
         if (!_topics.TryGetValue(topic, out var partitions))
         {
-            _topics.Add(topic, partitions = []);
+            partitions = [];
+            _topics.Add(topic, partitions);
         }
 
         partitions[partition] = committed;
@@ -49,7 +50,13 @@ internal sealed class StoredGroupOffsets
 
     public void Remove(string topic, int partition)
     {
-        if (_topics.TryGetValue(topic, out var partitions) && partitions.Remove(partition) && partitions.Count == 0)
+        if (!_topics.TryGetValue(topic, out var partitions))
+        {
+            return;
+        }
+
+        var wasRemoved = partitions.Remove(partition);
+        if (wasRemoved && partitions.Count == 0)
         {
             _topics.Remove(topic);
         }

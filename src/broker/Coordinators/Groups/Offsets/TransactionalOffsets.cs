@@ -43,18 +43,34 @@ internal sealed class TransactionalOffsets
         [.. _groups.SelectMany(group => group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset)))];
 
     /// <summary>Whether a producer may write: the log would refuse what comes from an earlier epoch.</summary>
-    public ErrorCode Check(TransactionalProducer producer) =>
-        _producers.TryGetValue(producer.Id, out var known) && producer.Epoch < known.Epoch ? ErrorCode.InvalidProducerEpoch : ErrorCode.None;
+    public ErrorCode Check(TransactionalProducer producer)
+    {
+        var isFenced = _producers.TryGetValue(producer.Id, out var known) && producer.Epoch < known.Epoch;
+        return isFenced ? ErrorCode.InvalidProducerEpoch : ErrorCode.None;
+    }
 
     /// <summary>Whether a producer's transaction may be ended.</summary>
     /// <param name="version">The transaction protocol version of the client.</param>
-    public ErrorCode CheckEnd(TransactionalProducer producer, int coordinatorEpoch, short version) =>
-        !_producers.TryGetValue(producer.Id, out var known) ? ErrorCode.None
-        : producer.Epoch < known.Epoch ? ErrorCode.InvalidProducerEpoch
-        // The open transaction is already the next one, so this marker is a late duplicate.
-        : version >= LaterMarkers && producer.Epoch == known.Epoch && _open.ContainsKey(producer.Id) ? ErrorCode.InvalidProducerEpoch
-        : coordinatorEpoch < known.CoordinatorEpoch ? ErrorCode.TransactionCoordinatorFenced
-        : ErrorCode.None;
+    public ErrorCode CheckEnd(TransactionalProducer producer, int coordinatorEpoch, short version)
+    {
+        if (!_producers.TryGetValue(producer.Id, out var known))
+        {
+            return ErrorCode.None;
+        }
+
+        if (producer.Epoch < known.Epoch)
+        {
+            return ErrorCode.InvalidProducerEpoch;
+        }
+
+        if (version >= LaterMarkers && producer.Epoch == known.Epoch && _open.ContainsKey(producer.Id))
+        {
+            // The open transaction is already the next one, so this marker is a late duplicate.
+            return ErrorCode.InvalidProducerEpoch;
+        }
+
+        return coordinatorEpoch < known.CoordinatorEpoch ? ErrorCode.TransactionCoordinatorFenced : ErrorCode.None;
+    }
 
     public void Set(TransactionalProducer producer, string groupId, string topic, int partition, in CommittedOffset offset)
     {
@@ -62,31 +78,34 @@ internal sealed class TransactionalOffsets
         var key = new Key(topic, partition);
         if (!_groups.TryGetValue(groupId, out var keys))
         {
-            _groups.Add(groupId, keys = []);
+            keys = [];
+            _groups.Add(groupId, keys);
         }
 
-        if (!keys.TryGetValue(key, out var written))
+        if (!keys.TryGetValue(key, out var pendingOffsets))
         {
-            keys.Add(key, written = []);
+            pendingOffsets = [];
+            keys.Add(key, pendingOffsets);
         }
 
-        written.RemoveAll(entry => entry.ProducerId == producer.Id);
-        written.Add((producer.Id, offset));
-        if (!_open.TryGetValue(producer.Id, out var ownKeys))
+        pendingOffsets.RemoveAll(entry => entry.ProducerId == producer.Id);
+        pendingOffsets.Add((producer.Id, offset));
+        if (!_open.TryGetValue(producer.Id, out var producerKeys))
         {
-            _open.Add(producer.Id, ownKeys = []);
+            producerKeys = [];
+            _open.Add(producer.Id, producerKeys);
         }
 
-        ownKeys.Add((groupId, key));
+        producerKeys.Add((groupId, key));
     }
 
     /// <summary>Discards a partition's pending offsets, because an offset was committed or removed after them, outside of a transaction.</summary>
     public void Supersede(string groupId, string topic, int partition)
     {
         var key = new Key(topic, partition);
-        if (_groups.TryGetValue(groupId, out var keys) && keys.TryGetValue(key, out var written))
+        if (_groups.TryGetValue(groupId, out var keys) && keys.TryGetValue(key, out var pendingOffsets))
         {
-            RemoveFirst(groupId, keys, key, written, written.Count);
+            RemoveFirst(groupId, keys, key, pendingOffsets, pendingOffsets.Count);
         }
     }
 
@@ -95,19 +114,24 @@ internal sealed class TransactionalOffsets
     public void End(TransactionalProducer producer, int coordinatorEpoch, long nowMs, Action<string, string, int, CommittedOffset>? commit)
     {
         Track(producer, coordinatorEpoch, nowMs);
-        foreach (var (groupId, key) in _open.GetValueOrDefault(producer.Id)?.ToArray() ?? [])
+        if (!_open.TryGetValue(producer.Id, out var producerKeys))
+        {
+            return;
+        }
+
+        foreach (var (groupId, key) in producerKeys.ToArray())
         {
             var keys = _groups[groupId];
-            var written = keys[key];
-            var index = written.FindIndex(entry => entry.ProducerId == producer.Id);
+            var pendingOffsets = keys[key];
+            var index = pendingOffsets.FindIndex(entry => entry.ProducerId == producer.Id);
             if (commit is null)
             {
-                Remove(groupId, keys, key, written, index);
+                Remove(groupId, keys, key, pendingOffsets, index);
                 continue;
             }
 
-            commit(groupId, key.Topic, key.Partition, written[index].Offset);
-            RemoveFirst(groupId, keys, key, written, index + 1);
+            commit(groupId, key.Topic, key.Partition, pendingOffsets[index].Offset);
+            RemoveFirst(groupId, keys, key, pendingOffsets, index + 1);
         }
     }
 
@@ -133,12 +157,12 @@ internal sealed class TransactionalOffsets
         string groupId,
         Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
         in Key key,
-        List<(long ProducerId, CommittedOffset Offset)> written,
+        List<(long ProducerId, CommittedOffset Offset)> pendingOffsets,
         int count)
     {
         for (; count > 0; count--)
         {
-            Remove(groupId, keys, key, written, 0);
+            Remove(groupId, keys, key, pendingOffsets, 0);
         }
     }
 
@@ -146,19 +170,25 @@ internal sealed class TransactionalOffsets
         string groupId,
         Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
         in Key key,
-        List<(long ProducerId, CommittedOffset Offset)> written,
+        List<(long ProducerId, CommittedOffset Offset)> pendingOffsets,
         int index)
     {
-        var producerId = written[index].ProducerId;
-        written.RemoveAt(index);
-        var ownKeys = _open[producerId];
-        ownKeys.Remove((groupId, key));
-        if (ownKeys.Count == 0)
+        var producerId = pendingOffsets[index].ProducerId;
+        pendingOffsets.RemoveAt(index);
+        var producerKeys = _open[producerId];
+        producerKeys.Remove((groupId, key));
+        if (producerKeys.Count == 0)
         {
             _open.Remove(producerId);
         }
 
-        if (written.Count == 0 && keys.Remove(key) && keys.Count == 0)
+        if (pendingOffsets.Count > 0)
+        {
+            return;
+        }
+
+        var wasRemoved = keys.Remove(key);
+        if (wasRemoved && keys.Count == 0)
         {
             _groups.Remove(groupId);
         }

@@ -9,7 +9,8 @@ internal sealed record ShareMember(
     string Id, string ClientId, string ClientHost, string? Rack, IReadOnlyList<string> Topics, int Epoch, int PreviousEpoch, PartitionSet Share)
     : AssignedMember(Id, ClientId, ClientHost, Rack, Topics, Epoch, PreviousEpoch, Share)
 {
-    public static ShareMember Unknown(string id) => new(id, "", "", null, [], 0, 0, PartitionSet.Empty);
+    public static ShareMember Unknown(string id) =>
+        new(id, ClientId: "", ClientHost: "", Rack: null, Topics: [], Epoch: 0, PreviousEpoch: 0, PartitionSet.Empty);
 
     /// <summary>True if both members have the same metadata and subscription.</summary>
     public bool HasSameMetadata(ShareMember other) =>

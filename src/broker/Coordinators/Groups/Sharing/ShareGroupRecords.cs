@@ -16,16 +16,21 @@ internal static class ShareGroupRecords
         new ShareGroupTargetAssignmentMetadataKey { GroupId = group.Id },
         new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = group.AssignmentEpoch, AssignmentTimestamp = group.AssignedAtMs });
 
-    public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target) => new(
-        new ShareGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId },
-        target is null ? null : new ShareGroupTargetAssignmentMemberValue
+    public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target)
+    {
+        var key = new ShareGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId };
+        if (target is null)
         {
-            TopicPartitions = [.. target.ByTopic.Select(topic => new ShareGroupTargetAssignmentMemberValue.TopicPartition
-            {
-                TopicId = topic.Topic,
-                Partitions = topic.Partitions
-            })],
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        var topics = target.ByTopic.Select(topic => new ShareGroupTargetAssignmentMemberValue.TopicPartition
+        {
+            TopicId = topic.Topic,
+            Partitions = topic.Partitions
         });
+        return new CoordinatorRecord(key, new ShareGroupTargetAssignmentMemberValue { TopicPartitions = [.. topics] });
+    }
 
     /// <summary>The record of a member's metadata and subscription.</summary>
     public static CoordinatorRecord OfMember(string groupId, ShareMember member) => new(
@@ -58,22 +63,22 @@ internal static class ShareGroupRecords
             new ShareGroupStatePartitionMetadataKey { GroupId = group.Id },
             new ShareGroupStatePartitionMetadataValue
             {
-                InitializedTopics = ToList(group.Initialized),
-                InitializingTopics = ToList(group.Initializing),
+                InitializedTopics = ToTopicPartitions(group.Initialized),
+                InitializingTopics = ToTopicPartitions(group.Initializing),
                 DeletingTopics = [.. group.Deleting.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicInfo
                 {
                     TopicId = topic,
-                    TopicName = NameOf(topic)
+                    TopicName = GetTopicName(topic)
                 })],
             });
 
-        string NameOf(Guid topic) => cluster.FindTopic(topic)?.Name ?? "";
+        string GetTopicName(Guid topic) => cluster.FindTopic(topic)?.Name ?? "";
 
-        List<ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo> ToList(PartitionSet partitions) =>
+        List<ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo> ToTopicPartitions(PartitionSet partitions) =>
             [.. partitions.ByTopic.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo
             {
                 TopicId = topic.Topic,
-                TopicName = NameOf(topic.Topic),
+                TopicName = GetTopicName(topic.Topic),
                 Partitions = topic.Partitions
             })];
     }

@@ -13,13 +13,28 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         On<ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue>(ApplyPosition);
         On<ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue>(ApplyMember);
         On<ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue>(ApplyStates);
-        On<ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue>((group, _, recorded) =>
+        On<ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue>(ApplyAssignmentEpoch);
+        On<ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue>(ApplyTargetAssignment);
+    }
+
+    private static void ApplyAssignmentEpoch(
+        ShareGroup group, ShareGroupTargetAssignmentMetadataKey key, ShareGroupTargetAssignmentMetadataValue? recorded)
+    {
+        group.AssignmentEpoch = recorded?.AssignmentEpoch ?? 0;
+        group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
+    }
+
+    private static void ApplyTargetAssignment(
+        ShareGroup group, ShareGroupTargetAssignmentMemberKey key, ShareGroupTargetAssignmentMemberValue? recorded)
+    {
+        if (recorded is null)
         {
-            group.AssignmentEpoch = recorded?.AssignmentEpoch ?? 0;
-            group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
-        });
-        On<ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue>((group, key, recorded) => group.SetTarget(
-            key.MemberId, recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions)));
+            group.SetTarget(key.MemberId, null);
+            return;
+        }
+
+        var target = PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
+        group.SetTarget(key.MemberId, target);
     }
 
     private void ApplyEpoch(ShareGroup group, ShareGroupMetadataKey key, ShareGroupMetadataValue? recorded)
@@ -42,7 +57,12 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
             return;
         }
 
-        group.Set((group.TryGetMember(key.MemberId, out var member) ? member : ShareMember.Unknown(key.MemberId)) with
+        if (!group.TryGetMember(key.MemberId, out var member))
+        {
+            member = ShareMember.Unknown(key.MemberId);
+        }
+
+        group.Set(member with
         {
             ClientId = recorded.ClientId,
             ClientHost = recorded.ClientHost,

@@ -24,9 +24,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     public void Handle(in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, in Step step)
     {
         var response = new ShareGroupHeartbeatResponse();
-        var error = Check(request, envelope.ClientId) is { } message ? new GroupError(ErrorCode.InvalidRequest, message)
-            : request.MemberEpoch == LeaveEpoch ? Leave(request, response, step)
-            : Heartbeat(envelope, request, response, step);
+        var error = ProcessRequest(envelope, request, response, step);
         if (error is { } rejected)
         {
             response = new ShareGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message) };
@@ -62,16 +60,58 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return true;
     }
 
-    private static string? Check(ShareGroupHeartbeatRequest request, string clientId) =>
-        string.IsNullOrWhiteSpace(request.GroupId) ? "GroupId can't be empty."
-        : string.IsNullOrWhiteSpace(request.MemberId) ? "MemberId can't be empty."
-        : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "RackId can't be empty."
-        : request.MemberEpoch < LeaveEpoch ? "MemberEpoch is invalid."
-        : request.MemberEpoch == JoinEpoch && request.SubscribedTopicNames is not { Count: > 0 }
-            ? "A heartbeat that joins needs SubscribedTopicNames."
-        : Names.IsTooLong(request.GroupId) || Names.IsTooLong(request.MemberId) || Names.IsTooLong(request.RackId) || Names.IsTooLong(clientId)
-            ? $"No name may have more than {Names.MaxBytes} bytes."
-        : null;
+    private GroupError? ProcessRequest(
+        in CoordinatorRequest envelope,
+        ShareGroupHeartbeatRequest request,
+        ShareGroupHeartbeatResponse response,
+        in Step step)
+    {
+        if (Check(request, envelope.ClientId) is { } message)
+        {
+            return new GroupError(ErrorCode.InvalidRequest, message);
+        }
+
+        if (request.MemberEpoch == LeaveEpoch)
+        {
+            return Leave(request, response, step);
+        }
+
+        return Heartbeat(envelope, request, response, step);
+    }
+
+    private static string? Check(ShareGroupHeartbeatRequest request, string clientId)
+    {
+        if (string.IsNullOrWhiteSpace(request.GroupId))
+        {
+            return "GroupId can't be empty.";
+        }
+
+        if (string.IsNullOrWhiteSpace(request.MemberId))
+        {
+            return "MemberId can't be empty.";
+        }
+
+        if (request.RackId is { } rack && string.IsNullOrWhiteSpace(rack))
+        {
+            return "RackId can't be empty.";
+        }
+
+        if (request.MemberEpoch < LeaveEpoch)
+        {
+            return "MemberEpoch is invalid.";
+        }
+
+        if (request.MemberEpoch == JoinEpoch && request.SubscribedTopicNames is not { Count: > 0 })
+        {
+            return "A heartbeat that joins needs SubscribedTopicNames.";
+        }
+
+        var hasOverlongName = Names.IsTooLong(request.GroupId)
+            || Names.IsTooLong(request.MemberId)
+            || Names.IsTooLong(request.RackId)
+            || Names.IsTooLong(clientId);
+        return hasOverlongName ? $"No name may have more than {Names.MaxBytes} bytes." : null;
+    }
 
     private GroupError? Leave(ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, in Step step)
     {
@@ -89,26 +129,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private GroupError? Heartbeat(in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response,
         in Step step)
     {
-        ShareGroup? group;
-        ShareMember? former;
-        if (request.MemberEpoch == JoinEpoch)
-        {
-            if (Open(request.GroupId, out group) is { } rejection)
-            {
-                return rejection;
-            }
-
-            if (!group!.TryGetMember(request.MemberId, out former))
-            {
-                if (group.Members.Count >= settings.MaxSize)
-                {
-                    return new(ErrorCode.GroupMaxSizeReached, $"The group is full: group.share.max.size allows {settings.MaxSize} members.");
-                }
-
-                former = ShareMember.Unknown(request.MemberId);
-            }
-        }
-        else if ((Find(request, out group, out former) ?? CheckEpoch(former, request.MemberEpoch)) is { } error)
+        if (AdmitOrFindMember(request, out var group, out var former) is { } error)
         {
             return error;
         }
@@ -155,6 +176,36 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return null;
     }
 
+    private GroupError? AdmitOrFindMember(
+        ShareGroupHeartbeatRequest request, out ShareGroup group, out ShareMember member)
+    {
+        if (request.MemberEpoch != JoinEpoch)
+        {
+            return Find(request, out group, out member) ?? CheckEpoch(member, request.MemberEpoch);
+        }
+
+        member = null!;
+        if (Open(request.GroupId, out group!) is { } rejection)
+        {
+            return rejection;
+        }
+
+        if (group.TryGetMember(request.MemberId, out member!))
+        {
+            return null;
+        }
+
+        if (group.Members.Count >= settings.MaxSize)
+        {
+            return new GroupError(
+                ErrorCode.GroupMaxSizeReached,
+                $"The group is full: group.share.max.size allows {settings.MaxSize} members.");
+        }
+
+        member = ShareMember.Unknown(request.MemberId);
+        return null;
+    }
+
     /// <summary>Finds or creates the share group to join. Refuses the id of a group of another kind.</summary>
     private GroupError? Open(string groupId, out ShareGroup? group)
     {
@@ -175,16 +226,33 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private GroupError? Find(ShareGroupHeartbeatRequest request, out ShareGroup group, out ShareMember member)
     {
         member = null!;
-        return !groups.TryGet(request.GroupId, out group!) ? new(ErrorCode.GroupIdNotFound, $"Share group {request.GroupId} not found.")
-            : !group.TryGetMember(request.MemberId, out member!)
-                ? new(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.")
-            : null;
+        if (!groups.TryGet(request.GroupId, out group!))
+        {
+            return new GroupError(ErrorCode.GroupIdNotFound, $"Share group {request.GroupId} not found.");
+        }
+
+        if (!group.TryGetMember(request.MemberId, out member!))
+        {
+            return new GroupError(
+                ErrorCode.UnknownMemberId,
+                $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
+        }
+
+        return null;
     }
 
     /// <summary>Also accepts the previous epoch: a member that repeats its last request has not learned its new epoch yet.</summary>
-    private static GroupError? CheckEpoch(ShareMember member, int epoch) => epoch == member.Epoch || epoch == member.PreviousEpoch ? null : new(
-        ErrorCode.FencedMemberEpoch,
-        $"The member's epoch is {member.Epoch}, and not {epoch}. It has to release its partitions and join again with epoch 0.");
+    private static GroupError? CheckEpoch(ShareMember member, int epoch)
+    {
+        if (epoch == member.Epoch || epoch == member.PreviousEpoch)
+        {
+            return null;
+        }
+
+        return new GroupError(
+            ErrorCode.FencedMemberEpoch,
+            $"The member's epoch is {member.Epoch}, and not {epoch}. It has to release its partitions and join again with epoch 0.");
+    }
 
     private static void Subscribe(ShareGroup group, ShareMember member, in Step step)
     {
@@ -202,7 +270,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         if (group.HaveTopicsChanged(step.Cluster, isChanged, out var hash) || isChanged)
         {
-            group.Epoch = group.Epoch + 1;
+            group.Epoch++;
             group.TopicsHash = hash;
             step.Effects.Append(ShareGroupRecords.OfEpoch(group));
         }
@@ -217,19 +285,18 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
 
         var cluster = step.Cluster;
-        var missing = PartitionSet.Of(group.SubscribedTopics.Select(cluster.FindTopic).OfType<TopicImage>()
-            .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length).Select(partition => new PartitionId(topic.Id, partition)))
-            .Where(partition => !group.Initialized.Contains(partition)));
+        var topics = group.SubscribedTopics.Select(cluster.FindTopic).OfType<TopicImage>();
+        var partitions = topics.SelectMany(
+            topic => Enumerable.Range(0, topic.Partitions.Length).Select(index => new PartitionId(topic.Id, index)));
+        var missing = PartitionSet.Of(partitions.Where(partition => !group.Initialized.Contains(partition)));
         if (missing.Count > 0)
         {
             // The states of deleted topics were deleted with the topics.
             group.Initialized = group.Initialized.Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Initializing = missing;
             step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
-            work.Begin(
-                new ShareStateCall(
-                    group.Id, ShareStateAction.Begin, group.Epoch, [.. missing.Select(partition => (partition, StartOf(group, partition)))]),
-                step);
+            var startOffsets = missing.Select(partition => (partition, StartOf(group, partition)));
+            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Begin, group.Epoch, [.. startOffsets]), step);
         }
         else if (group.Unchecked.Count > 0)
         {
@@ -245,26 +312,37 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     /// </summary>
     private static long StartOf(ShareGroup group, PartitionId partition) => group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
 
-    private void Assign(ShareGroup group, in Step step)
+    private bool HasAssignmentIntervalElapsed(ShareGroup group, in Step step)
     {
         // Use the absolute difference: the previous coordinator's clock may have been ahead.
-        var isDue = group.Members.Count == 1
-            || Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var assignmentAgeMs = Math.Abs(step.WallTimeMs - group.AssignedAtMs);
+        return assignmentAgeMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+    }
+
+    private void Assign(ShareGroup group, in Step step)
+    {
+        var isDue = group.Members.Count == 1 || HasAssignmentIntervalElapsed(group, step);
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return;
         }
 
-        var cluster = step.Cluster;
-        var targets = Assignor.Assign([.. group.Members.Select(member =>
-            new Subscriber(member.Id, null, [.. member.Topics.Select(cluster.FindTopic).OfType<TopicImage>()], group.TargetOf(member.Id)))]);
+        var subscribers = new List<Subscriber>();
+        foreach (var member in group.Members)
+        {
+            var topics = member.Topics.Select(step.Cluster.FindTopic).OfType<TopicImage>();
+            subscribers.Add(new Subscriber(member.Id, InstanceId: null, [.. topics], group.TargetOf(member.Id)));
+        }
+
+        var targets = Assignor.Assign(subscribers);
         foreach (var (memberId, target) in targets.Where(target => !target.Value.Equals(group.TargetOf(target.Key))))
         {
             group.SetTarget(memberId, target);
             step.Effects.Append(ShareGroupRecords.OfTarget(group.Id, memberId, target));
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
+        group.AssignmentEpoch = group.Epoch;
+        group.AssignedAtMs = step.WallTimeMs;
         step.Effects.Append(ShareGroupRecords.OfAssignment(group));
     }
 
@@ -279,10 +357,10 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             return member;
         }
 
-        var moved = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = UsableTargetOf(group, member) };
-        step.Effects.Append(ShareGroupRecords.OfPosition(group.Id, moved));
-        group.Set(moved);
-        return moved;
+        var reconciled = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = UsableTargetOf(group, member) };
+        step.Effects.Append(ShareGroupRecords.OfPosition(group.Id, reconciled));
+        group.Set(reconciled);
+        return reconciled;
     }
 
     private void RenewSession(ShareGroup group, ShareMember member, in Step step) =>
@@ -300,8 +378,9 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private TimeSpan IntervalOf(in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
-        var isSettled = group.Epoch == group.AssignmentEpoch && member.Share.Count == group.TargetOf(member.Id).Count
-            && Math.Abs(step.WallTimeMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var isSettled = group.Epoch == group.AssignmentEpoch
+            && member.Share.Count == group.TargetOf(member.Id).Count
+            && HasAssignmentIntervalElapsed(group, step);
         return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }
