@@ -76,6 +76,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         Closed,
     }
 
+    private const short AcksAll = -1;
+
     private static readonly TimeSpan LoadBackoff = TimeSpan.FromSeconds(5);
 
     private static int _lastGeneration;
@@ -169,9 +171,14 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void TransitionTo(State next)
     {
-        var isLegal = (_state, next) is (State.Initial or State.Failed, State.Loading or State.Deposed)
-            or (State.Loading, State.Active or State.Deposed)
-            or (not State.Closed, State.Failed or State.Closed);
+        var isLegal = next switch
+        {
+            State.Loading => _state is State.Initial or State.Failed,
+            State.Active => _state == State.Loading,
+            State.Deposed => _state is State.Initial or State.Failed or State.Loading,
+            State.Failed or State.Closed => _state != State.Closed,
+            _ => false,
+        };
         if (Invariant.Enabled) Invariant.Check(isLegal, $"a coordinator may go from {_state} to {next}");
         _state = next;
     }
@@ -265,8 +272,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         _pending.Expect(reply);
-        var gathers = request.Request is OffsetCommitRequest;
-        RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), gathers);
+        var mayShareBatch = request.Request is OffsetCommitRequest;
+        RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), mayShareBatch);
     }
 
     /// <summary>
@@ -280,9 +287,14 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_timers.Take(due))
         {
-            // The system's timers may fire a little early, and that of a group or member would then be set again for the rest.
-            var now = _clock.Now;
-            var firedAt = due.Name.Owner.Length > 0 && due.At > now ? due.At : now;
+            // System timers may fire a little early. Without this correction, the timer of a group or member would be
+            // set again for the remaining time.
+            var firedAt = _clock.Now;
+            if (due.Name.Owner.Length > 0 && due.At > firedAt)
+            {
+                firedAt = due.At;
+            }
+
             RunStep(firedAt, (coordinator, at, effects) => coordinator.TimerFired(due.Name, at, effects));
         }
     }
@@ -299,8 +311,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <param name="gathers">True if the step's records are small, and may share a batch with those of other steps.</param>
-    private void RunStep(DateTimeOffset monotonicTime, Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step, bool gathers = false)
+    /// <param name="mayShareBatch">True if the step's records are small, and may share a batch with those of other steps.</param>
+    private void RunStep(DateTimeOffset monotonicTime, Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step, bool mayShareBatch = false)
     {
         if (Invariant.Enabled) Invariant.Check(_state == State.Active);
         _effects.Clear();
@@ -308,7 +320,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         _coordinator!.SetMonotonicTime(monotonicTime);
         step(_coordinator, now, _effects);
         _timers.Apply(_effects.Timers, monotonicTime);
-        if (gathers && _effects is { Appends: true, Producer: null })
+        if (mayShareBatch && _effects is { Appends: true, Producer: null })
         {
             Gather(now);
         }
@@ -339,7 +351,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private void Gather(DateTimeOffset now)
     {
         var records = _effects.Records.ConvertAll(CoordinatorRecords.Encode);
-        if (_gathered?.HasSpaceFor(records) == false) AppendGathered();
+        if (_gathered is not null && !_gathered.HasSpaceFor(records))
+        {
+            AppendGathered();
+        }
+
         var step = _pending.Add(_effects);
         if (_gathered is null)
         {
@@ -354,14 +370,21 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         using var gathered = _gathered;
         _gathered = null;
-        if (gathered is not null) Send(gathered.ToBatch(), gathered.FirstStep, gathered.LastStep);
+        if (gathered is not null)
+        {
+            Send(gathered.ToBatch(), gathered.FirstStep, gathered.LastStep);
+        }
     }
 
     private void Send(byte[] batch, long firstStep, long lastStep)
     {
         var completion = new AppendCompletion(continuesInline: true);
         var outcome = completion.Task;
-        var append = new ReplicaActor.Append(batch, -1, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator) { Series = _series };
+        var append = new ReplicaActor.Append(
+            batch, AcksAll, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator)
+        {
+            Series = _series,
+        };
         _replica.Actor.Tell(append, ActorRefs.NoSender);
         WhenAppendedAsync(outcome, firstStep, lastStep, _generation).PipeTo(Self);
     }
@@ -398,11 +421,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void StartCall(object call) => CallAsync(call, _generation, _calls.Token).PipeTo(Self);
 
-    private async Task<CallEnded> CallAsync(object call, int generation, CancellationToken unloaded)
+    private async Task<CallEnded> CallAsync(object call, int generation, CancellationToken cancellationToken)
     {
         try
         {
-            await _kind.Calls!.RunAsync(call, _leaderEpoch, unloaded).ConfigureAwait(false);
+            await _kind.Calls!.RunAsync(call, _leaderEpoch, cancellationToken).ConfigureAwait(false);
             return new CallEnded(call, Failure: null, generation);
         }
         catch (Exception e)

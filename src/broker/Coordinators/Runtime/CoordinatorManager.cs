@@ -88,22 +88,26 @@ public sealed class CoordinatorManager : ReceiveActor
     private void Start(Replica replica, int epoch)
     {
         var props = CoordinatorActor.Props(_kind, replica, epoch, _directory);
-        var hasReplicas = Context.System.Dispatchers.HasDispatcher(ReplicaActor.Dispatcher);
-        var actor = Context.ActorOf(hasReplicas ? props.WithDispatcher(ReplicaActor.Dispatcher) : props);
+        if (Context.System.Dispatchers.HasDispatcher(ReplicaActor.Dispatcher))
+        {
+            props = props.WithDispatcher(ReplicaActor.Dispatcher);
+        }
+
+        var actor = Context.ActorOf(props);
         Context.Watch(actor);
         _running.Add(replica.TopicPartition, (actor, replica, epoch));
     }
 
     private void OnTerminated(Terminated terminated)
     {
-        var ended = _running.FirstOrDefault(running => running.Value.Actor.Equals(terminated.ActorRef)).Key;
-        if (ended.Topic is null)
+        var partition = _running.FirstOrDefault(running => running.Value.Actor.Equals(terminated.ActorRef)).Key;
+        if (partition.Topic is null)
         {
             return;
         }
 
-        _running.Remove(ended);
-        if (_successors.Remove(ended, out var successor) && successor.Leadership is { IsLeader: true } leadership)
+        _running.Remove(partition);
+        if (_successors.Remove(partition, out var successor) && successor.Leadership is { IsLeader: true } leadership)
         {
             Start(successor, leadership.Epoch);
         }

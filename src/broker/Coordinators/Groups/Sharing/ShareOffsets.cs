@@ -15,40 +15,43 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     /// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
     public void Handle(in CoordinatorRequest envelope, ShareGroupDescribeRequest request, in Step step)
     {
-        var cluster = step.Cluster;
-        step.Effects.Reply(envelope.ReplyTo, new ShareGroupDescribeResponse
+        var response = new ShareGroupDescribeResponse();
+        foreach (var groupId in request.GroupIds)
         {
-            Groups = request.GroupIds.ConvertAll(groupId => groups.TryGet(groupId, out ShareGroup? group) ? Describe(group, cluster) : new()
+            if (groups.TryGet(groupId, out ShareGroup? group))
+            {
+                response.Groups.Add(Describe(group, step.Cluster));
+                continue;
+            }
+
+            response.Groups.Add(new()
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
                 ErrorMessage = ErrorText.Clip(groups.WhyNotFound(groupId, ShareGroup.TypeName)),
-            }),
-        });
+            });
+        }
+
+        step.Effects.Reply(envelope.ReplyTo, response);
     }
 
     /// <summary>Lists the partitions for which a group has offsets. The caller gets the offsets from the share coordinators.</summary>
     public void Handle(in CoordinatorRequest envelope, DescribeShareGroupOffsetsRequest request, in Step step)
     {
         var cluster = step.Cluster;
-        step.Effects.Reply(
-            envelope.ReplyTo, new DescribeShareGroupOffsetsResponse { Groups = request.Groups.ConvertAll(asked => Describe(asked, cluster)) });
+        var described = request.Groups.ConvertAll(groupRequest => Describe(groupRequest, cluster));
+        step.Effects.Reply(envelope.ReplyTo, new DescribeShareGroupOffsetsResponse { Groups = described });
     }
 
     public void Handle(in CoordinatorRequest envelope, AlterShareGroupOffsetsRequest request, in Step step)
     {
         var cluster = step.Cluster;
-        var wanted = request.Topics.Select(topic => (Name: topic.TopicName, Topic: cluster.FindTopic(topic.TopicName), topic.Partitions)).ToList();
-        var offsets = wanted.Where(topic => topic.Topic is not null)
-            .SelectMany(topic => topic.Partitions.Where(partition => topic.Topic!.Find(partition.PartitionIndex) is not null)
-                .Select(partition => (Partition: new PartitionId(topic.Topic!.Id, partition.PartitionIndex), partition.StartOffset)))
-            .DistinctBy(entry => entry.Partition)
-            .ToList();
+        var offsets = ResolveStartOffsets(request, cluster);
         if (!groups.TryGet(request.GroupId, out _))
         {
             if (offsets.Count == 0)
             {
-                step.Effects.Reply(envelope.ReplyTo, Respond(_ => ErrorCode.None));
+                step.Effects.Reply(envelope.ReplyTo, CreateAlterResponse(request, cluster, _ => ErrorCode.None));
                 return;
             }
 
@@ -56,10 +59,11 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             groups.Set(new ShareGroup(request.GroupId, work));
         }
 
-        // A forced switch cuts start offsets back to the ends of its topics. It then raises the leader epochs, so leaders load the new state.
-        var isSwitching = offsets.Count > 0 && offsets.TrueForAll(
+        // A forced cutover lowers start offsets to the log end offsets. It then raises the leader epochs, so leaders
+        // load the new state.
+        var isForcedCutover = offsets.Count > 0 && offsets.TrueForAll(
             offset => cluster.Mirrors.Find(offset.Partition.Topic) is { State: MirrorState.Sealing, IsForced: true });
-        if (Check(request.GroupId, out var group, mayHaveMembers: isSwitching) is { Error: not ErrorCode.None } rejection)
+        if (Check(request.GroupId, out var group, mayHaveMembers: isForcedCutover) is { Error: not ErrorCode.None } rejection)
         {
             step.Effects.Reply(envelope.ReplyTo,
                 new AlterShareGroupOffsetsResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message });
@@ -71,30 +75,17 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         group.Initializing = PartitionSet.Of(offsets.Select(offset => offset.Partition));
         step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
         var call = new ShareStateCall(group.Id, ShareStateAction.Reset, group.Epoch, offsets);
-        work.Begin(
-            call,
-            envelope.ReplyTo,
-            error => error is { } failed ? new AlterShareGroupOffsetsResponse { ErrorCode = failed } : Respond(call.ErrorOf),
-            step);
+        work.Begin(call, envelope.ReplyTo, CreateResponse, step);
 
-        AlterShareGroupOffsetsResponse Respond(Func<PartitionId, ErrorCode> errorOf) => new()
+        AlterShareGroupOffsetsResponse CreateResponse(ErrorCode? error)
         {
-            Responses =
-            [
-                .. wanted.Select(topic => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
-                {
-                    TopicName = topic.Name,
-                    TopicId = topic.Topic?.Id ?? Guid.Empty,
-                    Partitions = topic.Partitions.ConvertAll(partition => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition
-                    {
-                        PartitionIndex = partition.PartitionIndex,
-                        ErrorCode = topic.Topic?.Find(partition.PartitionIndex) is null
-                            ? ErrorCode.UnknownTopicOrPartition
-                            : errorOf(new(topic.Topic.Id, partition.PartitionIndex)),
-                    }),
-                }),
-            ],
-        };
+            if (error is { } failure)
+            {
+                return new AlterShareGroupOffsetsResponse { ErrorCode = failure };
+            }
+
+            return CreateAlterResponse(request, cluster, call.ErrorOf);
+        }
     }
 
     public void Handle(in CoordinatorRequest envelope, DeleteShareGroupOffsetsRequest request, in Step step)
@@ -108,25 +99,37 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 
         var cluster = step.Cluster;
         var topics = request.Topics.ConvertAll(topic => (Name: topic.TopicName, Id: cluster.FindTopic(topic.TopicName)?.Id ?? Guid.Empty));
-        var deleted = topics.Select(topic => topic.Id).ToHashSet();
-        var partitions = group.Initialized.Union(group.Initializing).Where(partition => deleted.Contains(partition.Topic));
+        var topicIds = topics.Select(topic => topic.Id).ToHashSet();
+        var partitions = group.Initialized.Union(group.Initializing).Where(partition => topicIds.Contains(partition.Topic));
         var call = group.DeleteStates(partitions, step);
-        work.Begin(
-            call,
-            envelope.ReplyTo,
-            error => error is { } failed ? new DeleteShareGroupOffsetsResponse { ErrorCode = failed } : new DeleteShareGroupOffsetsResponse
+        work.Begin(call, envelope.ReplyTo, CreateResponse, step);
+
+        DeleteShareGroupOffsetsResponse CreateResponse(ErrorCode? error)
+        {
+            if (error is { } failure)
             {
-                Responses = topics.ConvertAll(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
-                {
-                    TopicName = topic.Name,
-                    TopicId = topic.Id,
-                    ErrorCode = topic.Id == Guid.Empty
-                        ? ErrorCode.UnknownTopicOrPartition
-                        : partitions.Where(partition => partition.Topic == topic.Id)
-                            .Select(call.ErrorOf)
-                            .FirstOrDefault(code => code != ErrorCode.None),
-                }),
-            }, step);
+                return new DeleteShareGroupOffsetsResponse { ErrorCode = failure };
+            }
+
+            var response = new DeleteShareGroupOffsetsResponse();
+            foreach (var (name, id) in topics)
+            {
+                response.Responses.Add(new() { TopicName = name, TopicId = id, ErrorCode = GetTopicError(id) });
+            }
+
+            return response;
+        }
+
+        ErrorCode GetTopicError(Guid topicId)
+        {
+            if (topicId == Guid.Empty)
+            {
+                return ErrorCode.UnknownTopicOrPartition;
+            }
+
+            var errors = partitions.Where(partition => partition.Topic == topicId).Select(call.ErrorOf);
+            return errors.FirstOrDefault(code => code != ErrorCode.None);
+        }
     }
 
     /// <summary>Applies the result of a finished call to the share coordinators.</summary>
@@ -148,9 +151,10 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             else
             {
                 // What failed is tried again with the next heartbeat of a member.
-                group.Initialized = group.Initialized.Union(
-                    PartitionSet.Of(call.Partitions.Select(partition => partition.Partition)
-                        .Where(partition => call.ErrorOf(partition) == ErrorCode.None)));
+                var succeeded = call.Partitions
+                    .Select(entry => entry.Partition)
+                    .Where(partition => call.ErrorOf(partition) == ErrorCode.None);
+                group.Initialized = group.Initialized.Union(PartitionSet.Of(succeeded));
                 group.Initializing = PartitionSet.Empty;
             }
 
@@ -177,13 +181,75 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         }
     }
 
+    /// <summary>The requested start offsets of the partitions that exist. Of duplicates, the first counts.</summary>
+    private static List<(PartitionId Partition, long StartOffset)> ResolveStartOffsets(
+        AlterShareGroupOffsetsRequest request, MetadataImage cluster)
+    {
+        var offsets = new List<(PartitionId Partition, long StartOffset)>();
+        foreach (var topicRequest in request.Topics)
+        {
+            var topic = cluster.FindTopic(topicRequest.TopicName);
+            foreach (var partition in topicRequest.Partitions)
+            {
+                if (topic?.Find(partition.PartitionIndex) is not null)
+                {
+                    offsets.Add((new PartitionId(topic.Id, partition.PartitionIndex), partition.StartOffset));
+                }
+            }
+        }
+
+        return [.. offsets.DistinctBy(entry => entry.Partition)];
+    }
+
+    private static AlterShareGroupOffsetsResponse CreateAlterResponse(
+        AlterShareGroupOffsetsRequest request, MetadataImage cluster, Func<PartitionId, ErrorCode> getError)
+    {
+        var response = new AlterShareGroupOffsetsResponse();
+        foreach (var topicRequest in request.Topics)
+        {
+            var topic = cluster.FindTopic(topicRequest.TopicName);
+            var topicResponse = new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
+            {
+                TopicName = topicRequest.TopicName,
+                TopicId = topic?.Id ?? Guid.Empty,
+            };
+            foreach (var partition in topicRequest.Partitions)
+            {
+                var error = ErrorCode.UnknownTopicOrPartition;
+                if (topic?.Find(partition.PartitionIndex) is not null)
+                {
+                    error = getError(new PartitionId(topic.Id, partition.PartitionIndex));
+                }
+
+                topicResponse.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
+            }
+
+            response.Responses.Add(topicResponse);
+        }
+
+        return response;
+    }
+
     /// <param name="group">Set where there is no rejection.</param>
-    private (ErrorCode Error, string? Message) Check(string groupId, out ShareGroup group, bool mayHaveMembers = false) =>
-        !groups.TryGet(groupId, out group!) ? (ErrorCode.GroupIdNotFound, ErrorText.Clip($"Share group {groupId} not found."))
-        : group.Members.Count > 0 && !mayHaveMembers
-            ? (ErrorCode.NonEmptyGroup, "The share group has members. Its offsets can be changed when they have left.")
-        : work.IsBusy(groupId) ? (ErrorCode.CoordinatorLoadInProgress, Busy)
-        : (ErrorCode.None, null);
+    private (ErrorCode Error, string? Message) Check(string groupId, out ShareGroup group, bool mayHaveMembers = false)
+    {
+        if (!groups.TryGet(groupId, out group!))
+        {
+            return (ErrorCode.GroupIdNotFound, ErrorText.Clip($"Share group {groupId} not found."));
+        }
+
+        if (group.Members.Count > 0 && !mayHaveMembers)
+        {
+            return (ErrorCode.NonEmptyGroup, "The share group has members. Its offsets can be changed when they have left.");
+        }
+
+        if (work.IsBusy(groupId))
+        {
+            return (ErrorCode.CoordinatorLoadInProgress, Busy);
+        }
+
+        return (ErrorCode.None, null);
+    }
 
     private static ShareGroupDescribeResponse.DescribedGroup Describe(ShareGroup group, MetadataImage cluster) => new()
     {
@@ -215,46 +281,63 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     };
 
     private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup Describe(
-        DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup asked, MetadataImage cluster)
+        DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup request, MetadataImage cluster)
     {
-        if (asked.Topics is null && !groups.TryGet(asked.GroupId, out _))
+        if (request.Topics is null && !groups.TryGet(request.GroupId, out _))
         {
             // As in Kafka, an unknown group is no error here: it has no offsets.
-            return new() { GroupId = asked.GroupId };
+            return new() { GroupId = request.GroupId };
         }
 
-        if (!groups.TryGet(asked.GroupId, out ShareGroup? group))
+        if (!groups.TryGet(request.GroupId, out ShareGroup? group))
         {
             return new()
             {
-                GroupId = asked.GroupId,
+                GroupId = request.GroupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip($"Share group {asked.GroupId} not found.")
+                ErrorMessage = ErrorText.Clip($"Share group {request.GroupId} not found.")
             };
         }
 
-        var topics = asked.Topics is { } named
-            ? named.Select(topic => (Name: topic.TopicName, cluster.FindTopic(topic.TopicName)?.Id, topic.Partitions))
-            : group.Initialized.ByTopic.Select(topic => (Name: cluster.FindTopic(topic.Topic)?.Name ?? "", Id: (Guid?)topic.Topic, topic.Partitions))
-                .Where(topic => topic.Name.Length > 0);
-        return new()
+        var response = new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup { GroupId = group.Id };
+        if (request.Topics is not null)
         {
-            GroupId = group.Id,
-            Topics =
-            [
-                .. topics.Select(topic => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic
-                {
-                    TopicName = topic.Name,
-                    TopicId = topic.Id ?? Guid.Empty,
-                    Partitions = topic.Partitions.ConvertAll(
-                        partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
-                        {
-                            PartitionIndex = partition,
-                            StartOffset = -1,
-                            ErrorCode = topic.Id is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None,
-                        }),
-                }),
-            ],
+            foreach (var topic in request.Topics)
+            {
+                var topicId = cluster.FindTopic(topic.TopicName)?.Id;
+                response.Topics.Add(DescribeTopic(topic.TopicName, topicId, topic.Partitions));
+            }
+
+            return response;
+        }
+
+        foreach (var (topicId, partitions) in group.Initialized.ByTopic)
+        {
+            var name = cluster.FindTopic(topicId)?.Name;
+            if (!string.IsNullOrEmpty(name))
+            {
+                response.Topics.Add(DescribeTopic(name, topicId, partitions));
+            }
+        }
+
+        return response;
+    }
+
+    /// <param name="topicId">Null if the topic does not exist.</param>
+    private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic DescribeTopic(
+        string name, Guid? topicId, List<int> partitions)
+    {
+        var error = topicId is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None;
+        var response = new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic
+        {
+            TopicName = name,
+            TopicId = topicId ?? Guid.Empty,
         };
+        foreach (var partition in partitions)
+        {
+            response.Partitions.Add(new() { PartitionIndex = partition, StartOffset = -1, ErrorCode = error });
+        }
+
+        return response;
     }
 }

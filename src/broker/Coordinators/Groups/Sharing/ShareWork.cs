@@ -93,79 +93,113 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
 
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
     {
-        var work = (ShareStateCall)call;
-        var errors = await Task.WhenAll(work.Partitions.Select(async partition =>
-            (partition.Partition, Error: await DoAsync(work, partition.Partition, partition.StartOffset, dropped).ConfigureAwait(false))))
-                .ConfigureAwait(false);
-        work.Errors = errors.Where(error => error.Error != ErrorCode.None).ToDictionary(error => error.Partition, error => error.Error);
+        var stateCall = (ShareStateCall)call;
+        var tasks = stateCall.Partitions.Select(async entry =>
+        {
+            var error = await DoAsync(stateCall, entry.Partition, entry.StartOffset, dropped).ConfigureAwait(false);
+            return (entry.Partition, Error: error);
+        });
+        var results = await Task.WhenAll(tasks).ConfigureAwait(false);
+        stateCall.Errors = results
+            .Where(result => result.Error != ErrorCode.None)
+            .ToDictionary(result => result.Partition, result => result.Error);
     }
 
-    private async Task<ErrorCode> DoAsync(ShareStateCall work, PartitionId partition, long startOffset, CancellationToken dropped)
+    private async Task<ErrorCode> DoAsync(
+        ShareStateCall call, PartitionId partition, long startOffset, CancellationToken cancellation)
     {
-        var id = new SharePartitionId(work.GroupId, partition.Topic, partition.Partition);
-        if (work.Action == ShareStateAction.Delete)
+        var id = new SharePartitionId(call.GroupId, partition.Topic, partition.Partition);
+        if (call.Action == ShareStateAction.Delete)
         {
-            return await RequestAsync(
-                id,
-                new DeleteShareGroupStateRequest
-                {
-                    GroupId = id.Group,
-                    Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
-                },
-                response => response.Results[0].Partitions[0].ErrorCode,
-                dropped).ConfigureAwait(false);
+            return await DeleteStateAsync(id, cancellation).ConfigureAwait(false);
         }
 
         // Read the epoch of any earlier state first: a leader that still holds that state must be fenced.
-        ReadShareGroupStateSummaryResponse.PartitionResult? former = null;
-        var error = await RequestAsync(
-            id,
-            new ReadShareGroupStateSummaryRequest
-            {
-                GroupId = id.Group,
-                Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
-            },
-            response => (former = response.Results[0].Partitions[0]).ErrorCode,
-            dropped).ConfigureAwait(false);
-        // State epochs start above 0; a missing state is reported with epoch 0.
-        if (error != ErrorCode.None
-            || (work.Action != ShareStateAction.Reset && former!.StartOffset >= 0)
-            || (work.Action == ShareStateAction.Restore && former!.StateEpoch > 0))
+        var (error, former) = await ReadSummaryAsync(id, cancellation).ConfigureAwait(false);
+        if (error != ErrorCode.None)
         {
             return error;
         }
 
-        var epoch = Math.Max(work.StateEpoch, former!.StateEpoch + (work.Action == ShareStateAction.Reset ? 1 : 0));
-        return await RequestAsync(
-            id,
-            new InitializeShareGroupStateRequest
+        var isReset = call.Action == ShareStateAction.Reset;
+        var hasStartOffset = former!.StartOffset >= 0;
+        if (hasStartOffset && !isReset)
+        {
+            return ErrorCode.None;
+        }
+
+        // State epochs start above 0; a missing state is reported with epoch 0.
+        if (call.Action == ShareStateAction.Restore && former.StateEpoch > 0)
+        {
+            return ErrorCode.None;
+        }
+
+        var minEpoch = isReset ? former.StateEpoch + 1 : former.StateEpoch;
+        var epoch = Math.Max(call.StateEpoch, minEpoch);
+        return await InitializeStateAsync(id, epoch, startOffset, cancellation).ConfigureAwait(false);
+    }
+
+    private Task<ErrorCode> DeleteStateAsync(SharePartitionId id, CancellationToken cancellation)
+    {
+        var request = new DeleteShareGroupStateRequest
+        {
+            GroupId = id.Group,
+            Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
+        };
+        return RequestAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
+    }
+
+    private async Task<(ErrorCode Error, ReadShareGroupStateSummaryResponse.PartitionResult? Summary)> ReadSummaryAsync(
+        SharePartitionId id, CancellationToken cancellation)
+    {
+        var request = new ReadShareGroupStateSummaryRequest
+        {
+            GroupId = id.Group,
+            Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
+        };
+        ReadShareGroupStateSummaryResponse.PartitionResult? summary = null;
+        var error = await RequestAsync(id, request, CaptureSummary, cancellation).ConfigureAwait(false);
+        return (error, summary);
+
+        ErrorCode CaptureSummary(ReadShareGroupStateSummaryResponse response)
+        {
+            summary = response.Results[0].Partitions[0];
+            return summary.ErrorCode;
+        }
+    }
+
+    private Task<ErrorCode> InitializeStateAsync(
+        SharePartitionId id, int epoch, long startOffset, CancellationToken cancellation)
+    {
+        var request = new InitializeShareGroupStateRequest
+        {
+            GroupId = id.Group,
+            Topics = [new()
             {
-                GroupId = id.Group,
-                Topics = [new()
-                {
-                    TopicId = id.TopicId,
-                    Partitions = [new() { Partition = id.Partition, StateEpoch = epoch, StartOffset = startOffset }]
-                }],
-            },
-            response => response.Results[0].Partitions[0].ErrorCode,
-            dropped).ConfigureAwait(false);
+                TopicId = id.TopicId,
+                Partitions = [new() { Partition = id.Partition, StateEpoch = epoch, StartOffset = startOffset }]
+            }],
+        };
+        return RequestAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
     }
 
     private async Task<ErrorCode> RequestAsync<TResponse>(
-        SharePartitionId id, IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf, CancellationToken dropped)
+        SharePartitionId id, IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> getError, CancellationToken cancellation)
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
-        for (var pause = MinBackoff; ; pause = pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff)
+        var backoff = MinBackoff;
+        while (true)
         {
-            var result = await states.RequestAsync(id, request, dropped).ConfigureAwait(false);
-            var error = result.Response is TResponse response ? errorOf(response) : result.Error;
+            var result = await states.RequestAsync(id, request, cancellation).ConfigureAwait(false);
+            var error = result.Response is TResponse response ? getError(response) : result.Error;
             if (!ShareStates.IsTransient(error) || time.GetElapsedTime(started) > Timeout)
             {
                 return error;
             }
 
-            await Task.Delay(pause, time, dropped).ConfigureAwait(false);
+            await Task.Delay(backoff, time, cancellation).ConfigureAwait(false);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 }

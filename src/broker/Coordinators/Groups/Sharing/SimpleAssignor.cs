@@ -10,24 +10,30 @@ internal sealed class SimpleAssignor : IPartitionAssignor
 
     public IReadOnlyDictionary<string, PartitionSet> Assign(IReadOnlyList<Subscriber> members)
     {
-        var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal)
+        var assignments = members.OrderBy(member => member.Id, StringComparer.Ordinal)
             .ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
         var topics = members.SelectMany(member => member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Member: member.Id)))
             .GroupBy(entry => (entry.Id, entry.Length), entry => entry.Member);
         // Each topic starts with the member at which the previous topic ended, which spreads partitions that do not divide evenly.
-        var turn = 0;
+        var firstMemberIndex = 0;
         foreach (var topic in topics.OrderBy(topic => topic.Key.Id))
         {
             var subscribers = topic.Order(StringComparer.Ordinal).ToList();
-            var (id, partitions) = topic.Key;
-            for (var step = 0; partitions > 0 && step < Math.Max(partitions, subscribers.Count); step++)
+            var (topicId, partitionCount) = topic.Key;
+            if (partitionCount == 0)
             {
-                shares[subscribers[(turn + step) % subscribers.Count]].Add(new PartitionId(id, step % partitions));
+                continue;
             }
 
-            turn += partitions;
+            for (var index = 0; index < Math.Max(partitionCount, subscribers.Count); index++)
+            {
+                var memberId = subscribers[(firstMemberIndex + index) % subscribers.Count];
+                assignments[memberId].Add(new PartitionId(topicId, index % partitionCount));
+            }
+
+            firstMemberIndex += partitionCount;
         }
 
-        return shares.ToDictionary(share => share.Key, share => PartitionSet.Of(share.Value), StringComparer.Ordinal);
+        return assignments.ToDictionary(share => share.Key, share => PartitionSet.Of(share.Value), StringComparer.Ordinal);
     }
 }

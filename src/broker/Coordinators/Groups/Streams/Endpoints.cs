@@ -12,22 +12,39 @@ internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.E
 {
     public static Endpoints Of(IEnumerable<StreamsMember> members, Topology topology, TopicPlan plan)
     {
-        // The inputs of a subtopology may have fewer partitions than it has tasks.
-        List<StreamsGroupHeartbeatResponse.TopicPartition> PartitionsOf(IEnumerable<TaskId> tasks) =>
-        [
-            .. tasks.Order().SelectMany(task => topology.InputsOf(task.Subtopology).Select(topic => (topic, task.Partition)))
-                .Where(input => input.Partition < plan.Existing(input.topic))
-                .GroupBy(input => input.topic, input => input.Partition, StringComparer.Ordinal)
-                .Select(topic => new StreamsGroupHeartbeatResponse.TopicPartition { Topic = topic.Key, Partitions = [.. topic] }),
-        ];
-        var all = members.Where(member => member.Profile.Endpoint is not null).GroupBy(member => member.Profile.Endpoint.GetValueOrDefault())
-            .Select(threads => new StreamsGroupHeartbeatResponse.EndpointToPartitions
+        var threadsByEndpoint = members
+            .Where(member => member.Profile.Endpoint is not null)
+            .GroupBy(member => member.Profile.Endpoint.GetValueOrDefault());
+        var endpoints = new List<StreamsGroupHeartbeatResponse.EndpointToPartitions>();
+        foreach (var threads in threadsByEndpoint)
+        {
+            var activeTasks = threads.SelectMany(member => member.Tasks.Active);
+            var standbyTasks = threads.SelectMany(member => member.Tasks.Standby);
+            endpoints.Add(new()
             {
                 UserEndpoint = new() { Host = threads.Key.Host, Port = threads.Key.Port },
-                ActivePartitions = PartitionsOf(threads.SelectMany(member => member.Tasks.Active)),
-                StandbyPartitions = PartitionsOf(threads.SelectMany(member => member.Tasks.Standby)),
-            }).ToList();
-        var hash = Crc32C.Compute(StreamsRecords.BytesOf(new StreamsGroupHeartbeatResponse { PartitionsByUserEndpoint = all }));
-        return new Endpoints(all.Count == 0 ? 0 : Math.Max(1, (int)(hash & int.MaxValue)), all);
+                ActivePartitions = GetInputPartitions(activeTasks, topology, plan),
+                StandbyPartitions = GetInputPartitions(standbyTasks, topology, plan),
+            });
+        }
+
+        var bytes = StreamsRecords.BytesOf(new StreamsGroupHeartbeatResponse { PartitionsByUserEndpoint = endpoints });
+        var hash = (int)(Crc32C.Compute(bytes) & int.MaxValue);
+        var epoch = endpoints.Count == 0 ? 0 : Math.Max(1, hash);
+        return new Endpoints(epoch, endpoints);
+    }
+
+    private static List<StreamsGroupHeartbeatResponse.TopicPartition> GetInputPartitions(
+        IEnumerable<TaskId> tasks, Topology topology, TopicPlan plan)
+    {
+        var inputs = tasks.Order()
+            .SelectMany(task => topology.InputsOf(task.Subtopology).Select(topic => (Topic: topic, task.Partition)));
+
+        // The inputs of a subtopology may have fewer partitions than it has tasks.
+        var existingInputs = inputs.Where(input => input.Partition < plan.Existing(input.Topic));
+        return existingInputs
+            .GroupBy(input => input.Topic, input => input.Partition, StringComparer.Ordinal)
+            .Select(topic => new StreamsGroupHeartbeatResponse.TopicPartition { Topic = topic.Key, Partitions = [.. topic] })
+            .ToList();
     }
 }

@@ -38,7 +38,10 @@ internal static class StickyTaskAssignor
             PlaceActive([.. stateful.Where(process.Active.Contains)], threads);
             PlaceActive([.. stateless.Where(process.Active.Contains)], threads);
             PlaceStandby([.. process.Standby.Order()], 1, threads);
-            threads.ForEach(thread => targets[thread.Members[0].Id] = new TaskSet([.. thread.Active], [.. thread.Standby]));
+            foreach (var thread in threads)
+            {
+                targets[thread.Members[0].Id] = new TaskSet([.. thread.Active], [.. thread.Standby]);
+            }
         }
 
         return targets;
@@ -47,42 +50,74 @@ internal static class StickyTaskAssignor
     /// <summary>Fills each place up to its exact share of these tasks and those placed before, rounded down or up.</summary>
     private static void PlaceActive(List<TaskId> tasks, List<Place> places)
     {
-        var count = (long)tasks.Count + places.Sum(place => place.Active.Count);
-        var weight = places.Sum(place => place.Weight);
-        long MinTasks(Place place) => count * place.Weight / weight;
-        var roundedUp = count - places.Sum(place => Math.Max(MinTasks(place), place.Active.Count));
-        bool HasCapacity(Place place) =>
-            place.Active.Count < MinTasks(place) || (place.Active.Count == MinTasks(place) && roundedUp > 0 && count * place.Weight % weight != 0);
-        bool TryPlace(TaskId task, IEnumerable<Place> candidates)
+        var totalTasks = (long)tasks.Count + places.Sum(place => place.Active.Count);
+        var totalWeight = places.Sum(place => place.Weight);
+
+        // Rounding all quotas down leaves these tasks over. A place with a fractional quota may take one of them.
+        var extraTasks = totalTasks - places.Sum(place => Math.Max(GetMinQuota(place), place.Active.Count));
+
+        // Prefer the place that ran the task, then a place with a standby replica, then any place.
+        var formerActive = Index(places, current => current.Active);
+        var formerStandby = Index(places, current => current.Standby);
+        tasks.RemoveAll(task => TryAssign(task, formerActive[task]));
+        tasks.RemoveAll(task => TryAssign(task, formerStandby[task]));
+        tasks.ForEach(task => TryAssign(task, places));
+
+        long GetMinQuota(Place place) => totalTasks * place.Weight / totalWeight;
+
+        bool HasCapacity(Place place)
         {
-            if (candidates.Where(HasCapacity).MinBy(place => place.LoadWithOneMore) is not { } chosen)
+            var minQuota = GetMinQuota(place);
+            if (place.Active.Count < minQuota)
+            {
+                return true;
+            }
+
+            var hasFractionalQuota = totalTasks * place.Weight % totalWeight != 0;
+            return place.Active.Count == minQuota && extraTasks > 0 && hasFractionalQuota;
+        }
+
+        bool TryAssign(TaskId task, IEnumerable<Place> candidates)
+        {
+            var leastLoaded = candidates.Where(HasCapacity).MinBy(place => place.LoadWithOneMore);
+            if (leastLoaded is null)
             {
                 return false;
             }
 
-            roundedUp -= chosen.Active.Count == MinTasks(chosen) ? 1 : 0;
-            return chosen.Active.Add(task);
-        }
+            if (leastLoaded.Active.Count == GetMinQuota(leastLoaded))
+            {
+                extraTasks--;
+            }
 
-        var formerActive = Index(places, current => current.Active);
-        var formerStandby = Index(places, current => current.Standby);
-        tasks.RemoveAll(task => TryPlace(task, formerActive[task]));
-        tasks.RemoveAll(task => TryPlace(task, formerStandby[task]));
-        tasks.ForEach(task => TryPlace(task, places));
+            return leastLoaded.Active.Add(task);
+        }
     }
 
     /// <summary>Copies stay where the task's state is, unless that place has more than its share of all tasks.</summary>
     private static void PlaceStandby(List<TaskId> tasks, int copies, List<Place> places)
     {
-        var count = places.Sum(place => place.Active.Count) + ((long)tasks.Count * copies);
-        var weight = places.Sum(place => place.Weight);
+        var totalTasks = places.Sum(place => place.Active.Count) + ((long)tasks.Count * copies);
+        var totalWeight = places.Sum(place => place.Weight);
         var formerOwners = Index(places, current => current.All);
-        var wanted = Enumerable.Repeat(tasks, copies).SelectMany(round => round).ToList();
-        bool TryPlace(TaskId task, IEnumerable<Place> candidates) =>
-            candidates.Where(place => !place.Has(task)).MinBy(place => place.LoadWithOneMore)?.Standby.Add(task) == true;
-        wanted.RemoveAll(task => TryPlace(task, formerOwners[task].Where(place => (long)place.Count * weight < count * place.Weight)));
+        var unassigned = Enumerable.Repeat(tasks, copies).SelectMany(round => round).ToList();
+        unassigned.RemoveAll(task => TryAssign(task, formerOwners[task].Where(IsBelowQuota)));
+
         // The first of equally loaded places is taken, so those with the state come first.
-        wanted.ForEach(task => TryPlace(task, formerOwners[task].Concat(places)));
+        unassigned.ForEach(task => TryAssign(task, formerOwners[task].Concat(places)));
+
+        bool IsBelowQuota(Place place) => (long)place.Count * totalWeight < totalTasks * place.Weight;
+
+        static bool TryAssign(TaskId task, IEnumerable<Place> candidates)
+        {
+            var leastLoaded = candidates.Where(place => !place.Has(task)).MinBy(place => place.LoadWithOneMore);
+            if (leastLoaded is null)
+            {
+                return false;
+            }
+
+            return leastLoaded.Standby.Add(task);
+        }
     }
 
     private static ILookup<TaskId, Place> Index(List<Place> places, Func<TaskSet, IEnumerable<TaskId>> tasksOf) => places

@@ -39,12 +39,30 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
 
     public override string Type => TypeName;
 
-    public override GroupState State =>
-        Members.Count == 0 ? GroupState.Empty
-        : Topology?.Epoch != ValidatedTopologyEpoch || ValidatedTopologyEpoch == NotValidated ? GroupState.NotReady
-        : Epoch > AssignmentEpoch ? GroupState.Assigning
-        : Members.All(member => member.State == MemberState.Stable && member.Epoch == AssignmentEpoch) ? GroupState.Stable
-        : GroupState.Reconciling;
+    public override GroupState State
+    {
+        get
+        {
+            if (Members.Count == 0)
+            {
+                return GroupState.Empty;
+            }
+
+            if (Topology?.Epoch != ValidatedTopologyEpoch || ValidatedTopologyEpoch == NotValidated)
+            {
+                return GroupState.NotReady;
+            }
+
+            if (Epoch > AssignmentEpoch)
+            {
+                return GroupState.Assigning;
+            }
+
+            var isReconciled = Members.All(
+                member => member.State == MemberState.Stable && member.Epoch == AssignmentEpoch);
+            return isReconciled ? GroupState.Stable : GroupState.Reconciling;
+        }
+    }
 
     /// <summary>Null only if the log has no valid topology for the group.</summary>
     public Topology? Topology { get; set; }
@@ -55,7 +73,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// <summary>The number of standby copies, as of the group's epoch.</summary>
     public int StandbyReplicas { get; set; }
 
-    /// <summary>Until then the first members of an empty group wait for others. Not recorded.</summary>
+    /// <summary>The end of the initial rebalance delay, in which the first members wait for others. Not recorded.</summary>
     public DateTimeOffset GathersUntil { get; set; }
 
     /// <summary>The member that has asked all members to stop. Not recorded; it holds until the group is empty.</summary>
@@ -128,26 +146,68 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// Whether a member may get a task. No other thread of its process may have it in any role, because they share the task's directory. For an
     /// active task, no other member at all may be running it.
     /// </summary>
-    public bool IsFree(TaskId task, bool asActive, StreamsMember member) =>
-        !_holders.TryGetValue(task, out var holders) || holders.TrueForAll(id => id == member.Id
-            || (TryGetMember(id, out var other) && other.Profile.ProcessId != member.Profile.ProcessId
-                && !(asActive && other.Since.ContainsKey(task))));
+    public bool IsFree(TaskId task, bool asActive, StreamsMember member)
+    {
+        if (!_holders.TryGetValue(task, out var holderIds))
+        {
+            return true;
+        }
+
+        foreach (var holderId in holderIds)
+        {
+            if (holderId == member.Id)
+            {
+                continue;
+            }
+
+            if (!TryGetMember(holderId, out var holder) || holder.Profile.ProcessId == member.Profile.ProcessId)
+            {
+                return false;
+            }
+
+            // Only active tasks have an assignment epoch.
+            if (asActive && holder.Since.ContainsKey(task))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     public override bool IsSubscribedTo(string topic) => Members.Count > 0 && Topology?.ReadersOf(topic).Any() == true;
 
-    public override ErrorCode CheckCommit(OffsetCommitRequest request, short version) =>
+    public override ErrorCode CheckCommit(OffsetCommitRequest request, short version)
+    {
         // A commit without an epoch comes from an administrator. It is allowed only while the group is empty.
-        request.GenerationIdOrMemberEpoch < 0 && Members.Count == 0 ? ErrorCode.None
-        : !TryGetMember(request.MemberId, out var member) ? ErrorCode.UnknownMemberId
-        : version < CommitKnowsEpoch ? ErrorCode.UnsupportedVersion
-        : HasValidEpoch(member, request) ? ErrorCode.None
-        : ErrorCode.StaleMemberEpoch;
+        if (request.GenerationIdOrMemberEpoch < 0 && Members.Count == 0)
+        {
+            return ErrorCode.None;
+        }
 
-    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request) =>
-        !TryGetMember(request.MemberId, out var member) ? ErrorCode.UnknownMemberId
-        : HasValidEpoch(member, request) ? ErrorCode.None
+        if (!TryGetMember(request.MemberId, out var member))
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
+        if (version < CommitKnowsEpoch)
+        {
+            return ErrorCode.UnsupportedVersion;
+        }
+
+        return HasValidEpoch(member, request) ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
+    }
+
+    public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
+    {
+        if (!TryGetMember(request.MemberId, out var member))
+        {
+            return ErrorCode.UnknownMemberId;
+        }
+
         // Clients do not understand STALE_MEMBER_EPOCH in a TxnOffsetCommit response.
-        : ErrorCode.IllegalGeneration;
+        return HasValidEpoch(member, request) ? ErrorCode.None : ErrorCode.IllegalGeneration;
+    }
 
     public override ErrorCode CheckFetch(string? memberId, int memberEpoch) => CheckMemberOfFetch(memberId, memberEpoch);
 
@@ -165,17 +225,50 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     private bool HasValidEpoch(StreamsMember member, OffsetCommitRequest commit)
     {
         var epoch = commit.GenerationIdOrMemberEpoch;
-        bool Ran(string topic, int partition) => Topology?.ReadersOf(topic)
-            .Any(subtopology => member.Since.TryGetValue(new TaskId(subtopology, partition), out var since) && since <= epoch) == true;
-        return epoch == member.Epoch || (epoch < member.Epoch
-            && commit.Topics.TrueForAll(topic => topic.Partitions.TrueForAll(partition => Ran(topic.Name, partition.PartitionIndex))));
+        if (epoch >= member.Epoch)
+        {
+            return epoch == member.Epoch;
+        }
+
+        foreach (var topic in commit.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (!WasTaskOwnedInEpoch(member, topic.Name, partition.PartitionIndex, epoch))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    private bool WasTaskOwnedInEpoch(StreamsMember member, string topic, int partition, int epoch)
+    {
+        foreach (var subtopology in Topology?.ReadersOf(topic) ?? [])
+        {
+            var task = new TaskId(subtopology, partition);
+            if (member.Since.TryGetValue(task, out var assignmentEpoch) && assignmentEpoch <= epoch)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private void Release(StreamsMember member)
     {
         foreach (var task in member.Tasks.All.Concat(member.Revoking.All))
         {
-            if (_holders.TryGetValue(task, out var holders) && holders.Remove(member.Id) && holders.Count == 0)
+            if (!_holders.TryGetValue(task, out var holders))
+            {
+                continue;
+            }
+
+            var wasRemoved = holders.Remove(member.Id);
+            if (wasRemoved && holders.Count == 0)
             {
                 _holders.Remove(task);
             }

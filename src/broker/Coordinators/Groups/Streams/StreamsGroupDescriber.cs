@@ -13,7 +13,13 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         var response = new StreamsGroupDescribeResponse();
         foreach (var groupId in request.GroupIds)
         {
-            response.Groups.Add(groups.TryGet(groupId, out StreamsGroup? group) ? Describe(group) : new()
+            if (groups.TryGet(groupId, out StreamsGroup? group))
+            {
+                response.Groups.Add(Describe(group));
+                continue;
+            }
+
+            response.Groups.Add(new()
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
@@ -31,25 +37,27 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         GroupEpoch = group.Epoch,
         AssignmentEpoch = group.AssignmentEpoch,
         Topology = group.Topology is { } topology ? Describe(topology) : null,
-        Members = [.. group.Members.Select(member => new StreamsGroupDescribeResponse.Member
-        {
-            MemberId = member.Id,
-            MemberEpoch = member.Epoch,
-            RackId = member.Profile.Rack,
-            ClientId = member.Profile.ClientId,
-            ClientHost = member.Profile.ClientHost,
-            TopologyEpoch = member.Profile.TopologyEpoch,
-            ProcessId = member.Profile.ProcessId,
-            UserEndpoint = member.Profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
-            ClientTags = [.. member.Profile.Tags.Select(tag => Pair(tag.Key, tag.Value))],
-            Assignment = Describe(member.Tasks),
-            TargetAssignment = Describe(group.TargetOf(member.Id)),
-        })],
+        Members = [.. group.Members.Select(member => DescribeMember(group, member))],
+    };
+
+    private static StreamsGroupDescribeResponse.Member DescribeMember(StreamsGroup group, StreamsMember member) => new()
+    {
+        MemberId = member.Id,
+        MemberEpoch = member.Epoch,
+        RackId = member.Profile.Rack,
+        ClientId = member.Profile.ClientId,
+        ClientHost = member.Profile.ClientHost,
+        TopologyEpoch = member.Profile.TopologyEpoch,
+        ProcessId = member.Profile.ProcessId,
+        UserEndpoint = member.Profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
+        ClientTags = [.. member.Profile.Tags.Select(tag => Pair(tag.Key, tag.Value))],
+        Assignment = Describe(member.Tasks),
+        TargetAssignment = Describe(group.TargetOf(member.Id)),
     };
 
     private static StreamsGroupDescribeResponse.TopologyStruct Describe(Topology topology)
     {
-        static StreamsGroupDescribeResponse.TopicInfo Info(StreamsGroupTopologyValue.TopicInfo topic) => new()
+        static StreamsGroupDescribeResponse.TopicInfo DescribeTopic(StreamsGroupTopologyValue.TopicInfo topic) => new()
         {
             Name = topic.Name,
             Partitions = topic.Partitions,
@@ -59,21 +67,21 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         return new()
         {
             Epoch = topology.Epoch,
-            Subtopologies = [.. topology.Parts.Select(part => new StreamsGroupDescribeResponse.Subtopology
+            Subtopologies = [.. topology.Parts.Select(subtopology => new StreamsGroupDescribeResponse.Subtopology
             {
-                SubtopologyId = part.SubtopologyId,
-                SourceTopics = [.. part.SourceTopics],
-                RepartitionSinkTopics = [.. part.RepartitionSinkTopics],
-                StateChangelogTopics = part.StateChangelogTopics.ConvertAll(Info),
-                RepartitionSourceTopics = part.RepartitionSourceTopics.ConvertAll(Info),
+                SubtopologyId = subtopology.SubtopologyId,
+                SourceTopics = [.. subtopology.SourceTopics],
+                RepartitionSinkTopics = [.. subtopology.RepartitionSinkTopics],
+                StateChangelogTopics = subtopology.StateChangelogTopics.ConvertAll(DescribeTopic),
+                RepartitionSourceTopics = subtopology.RepartitionSourceTopics.ConvertAll(DescribeTopic),
             })],
         };
     }
 
     private static StreamsGroupDescribeResponse.AssignmentStruct Describe(TaskSet tasks)
     {
-        static StreamsGroupDescribeResponse.TaskIds Ids(string part, List<int> partitions) => new() { SubtopologyId = part, Partitions = partitions };
-        return new() { ActiveTasks = TaskSet.ToLists(tasks.Active, Ids), StandbyTasks = TaskSet.ToLists(tasks.Standby, Ids) };
+        static StreamsGroupDescribeResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) => new() { SubtopologyId = subtopologyId, Partitions = partitions };
+        return new() { ActiveTasks = TaskSet.ToLists(tasks.Active, ToTaskIds), StandbyTasks = TaskSet.ToLists(tasks.Standby, ToTaskIds) };
     }
 
     private static StreamsGroupDescribeResponse.KeyValue Pair(string key, string value) => new() { Key = key, Value = value };

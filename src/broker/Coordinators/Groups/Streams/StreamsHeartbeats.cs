@@ -16,11 +16,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     public void Handle(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, in Step step)
     {
         var response = new StreamsGroupHeartbeatResponse { MemberId = request.MemberId, Status = [] };
-        GroupError? error = settings.Streams.IsServed
-            ? StreamsChecks.Check(request, envelope.ClientId)
-            : new GroupError(ErrorCode.UnsupportedVersion, "group.coordinator.rebalance.protocols of the broker does not name streams.");
-        error ??= request.MemberEpoch == StreamsChecks.JoinEpoch ? Join(envelope, request, response, step)
-            : Continue(envelope, request, response, step);
+        var error = ProcessRequest(envelope, request, response, step);
         if (error is { } rejected)
         {
             response = new StreamsGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message), Status = [] };
@@ -29,9 +25,54 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
+    private GroupError? ProcessRequest(
+        in CoordinatorRequest envelope,
+        StreamsGroupHeartbeatRequest request,
+        StreamsGroupHeartbeatResponse response,
+        in Step step)
+    {
+        if (!settings.Streams.IsServed)
+        {
+            return new GroupError(
+                ErrorCode.UnsupportedVersion,
+                "group.coordinator.rebalance.protocols of the broker does not name streams.");
+        }
+
+        if (StreamsChecks.Check(request, envelope.ClientId) is { } error)
+        {
+            return error;
+        }
+
+        if (request.MemberEpoch == StreamsChecks.JoinEpoch)
+        {
+            return Join(envelope, request, response, step);
+        }
+
+        return Continue(envelope, request, response, step);
+    }
+
     private static MemberProfile ProfileOf(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, MemberProfile former)
     {
-        var tags = request.ClientTags?.Select(tag => (tag.Key, tag.Value)).OrderBy(tag => tag.Key, StringComparer.Ordinal).ToList();
+        var sentTags = request.ClientTags?
+            .Select(tag => (tag.Key, tag.Value))
+            .OrderBy(tag => tag.Key, StringComparer.Ordinal)
+            .ToList();
+        var tags = former.Tags;
+        if (sentTags is not null && !sentTags.SequenceEqual(former.Tags))
+        {
+            tags = [.. sentTags];
+        }
+
+        var endpoint = former.Endpoint;
+        if (request.UserEndpoint is { } sentEndpoint)
+        {
+            endpoint = new UserEndpoint(sentEndpoint.Host, sentEndpoint.Port);
+        }
+        else if (request.MemberEpoch == StreamsChecks.JoinEpoch)
+        {
+            endpoint = null;
+        }
+
         return new MemberProfile(
             envelope.ClientId,
             envelope.ClientHost,
@@ -39,9 +80,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             request.RebalanceTimeoutMs < 0 ? former.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
             request.Topology?.Epoch ?? former.TopologyEpoch,
             request.ProcessId ?? former.ProcessId,
-            request.UserEndpoint is { } endpoint ? new UserEndpoint(endpoint.Host, endpoint.Port)
-                : request.MemberEpoch == StreamsChecks.JoinEpoch ? null : former.Endpoint,
-            tags is null || tags.SequenceEqual(former.Tags) ? former.Tags : [.. tags]);
+            endpoint,
+            tags);
     }
 
     /// <summary>Adds or changes a member; a profile that stays as it was is not written again.</summary>
@@ -83,8 +123,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
                 ErrorCode.GroupMaxSizeReached, $"The group is full: group.streams.max.size allows {settings.Streams.MaxSize} members.");
         }
 
-        // A member with an older topology may join, and is notified that it is behind.
-        var isNewTopology = group.Topology is not { } current || (topology.Epoch >= current.Epoch && !topology.IsSameAs(current));
+        var isNewTopology = ShouldReplaceTopology(group.Topology, topology);
         if (isNewTopology && group.Topology is not null && group.Members.Count > 0)
         {
             return new GroupError(
@@ -120,6 +159,17 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         return Serve(envelope, group, member, TaskSet.Empty, isProfileChanged || isNewTopology, response, step);
     }
 
+    private static bool ShouldReplaceTopology(Topology? current, Topology proposed)
+    {
+        if (current is null)
+        {
+            return true;
+        }
+
+        // A member with an older topology may join, and is notified that it is behind.
+        return proposed.Epoch >= current.Epoch && !proposed.IsSameAs(current);
+    }
+
     private GroupError? Continue(
         in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response, in Step step)
     {
@@ -135,26 +185,37 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         if (request.MemberEpoch < 0)
         {
-            group.ShutdownRequestedBy ??= request.ShutdownApplication ? member.Id : null;
+            if (request.ShutdownApplication)
+            {
+                group.ShutdownRequestedBy ??= member.Id;
+            }
+
             response.MemberEpoch = request.MemberEpoch;
             membership.Remove(group, member, step);
             return null;
         }
 
-        var owned = request.ActiveTasks is null
-            ? null
-            : TaskSet.Of(request.ActiveTasks, request.StandbyTasks!, ids => (ids.SubtopologyId, ids.Partitions));
-        var changed = member with { Profile = ProfileOf(envelope, request, member.Profile) };
-        var claimsMore = owned?.IsSubsetOf(member.Tasks.Union(member.Revoking)) == false;
+        TaskSet? owned = null;
+        if (request.ActiveTasks is not null)
+        {
+            owned = TaskSet.Of(request.ActiveTasks, request.StandbyTasks!, ids => (ids.SubtopologyId, ids.Partitions));
+        }
+
+        var updatedMember = member with { Profile = ProfileOf(envelope, request, member.Profile) };
+        var claimsMore = owned is not null && !owned.IsSubsetOf(member.Tasks.Union(member.Revoking));
         var error = group.CheckEpoch(member, request.MemberEpoch, claimsMore);
-        error ??= changed.Profile == member.Profile ? null : CheckSize(group, changed, topology: null);
+        if (error is null && updatedMember.Profile != member.Profile)
+        {
+            error = CheckSize(group, updatedMember, topology: null);
+        }
+
         if (error is not null)
         {
             return error;
         }
 
-        var isProfileChanged = Write(group, changed, step);
-        return Serve(envelope, group, changed, owned, isProfileChanged, response, step);
+        var isProfileChanged = Write(group, updatedMember, step);
+        return Serve(envelope, group, updatedMember, owned, isProfileChanged, response, step);
     }
 
     /// <summary>Brings the group's assignment up to date, moves the member one step toward it, and fills in the response.</summary>
@@ -169,11 +230,16 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     {
         var request = (StreamsGroupHeartbeatRequest)envelope.Request;
         membership.RenewSession(group, former, step);
-        group.ShutdownRequestedBy ??= request.ShutdownApplication ? former.Id : null;
-        var plan = _targets.Refresh(group, isChanged, step);
-        if (_targets.Assign(group, plan, step) is { } failed)
+        if (request.ShutdownApplication)
         {
-            return failed;
+            group.ShutdownRequestedBy ??= former.Id;
+        }
+
+        var plan = _targets.Refresh(group, isChanged, step);
+        var assignmentError = _targets.Assign(group, plan, step);
+        if (assignmentError is not null)
+        {
+            return assignmentError;
         }
 
         var mayAdvance = group.MayAdvance(former, request.MemberEpoch, owned is not null, step.Now);
@@ -185,14 +251,15 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         response.MemberEpoch = member.Epoch;
         response.HeartbeatIntervalMs = (int)Math.Ceiling(IntervalOf(envelope, group, member, plan, step).TotalMilliseconds);
-        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch || member.State == MemberState.Revoking
-            || group.Unconfirmed.Contains(member.Id) || (owned is not null && owned != member.Tasks);
+        var reportsOtherTasks = owned is not null && owned != member.Tasks;
+        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch
+            || member.State == MemberState.Revoking
+            || group.Unconfirmed.Contains(member.Id)
+            || reportsOtherTasks;
         if (request.MemberEpoch == StreamsChecks.JoinEpoch || member.Tasks != former.Tasks || mayHaveMissedResponse)
         {
-            static StreamsGroupHeartbeatResponse.TaskIds Ids(string part, List<int> partitions) =>
-                new() { SubtopologyId = part, Partitions = partitions };
-            response.ActiveTasks = TaskSet.ToLists(member.Tasks.Active, Ids);
-            response.StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, Ids);
+            response.ActiveTasks = TaskSet.ToLists(member.Tasks.Active, ToTaskIds);
+            response.StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, ToTaskIds);
             response.WarmupTasks = [];
         }
 
@@ -203,6 +270,9 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         envelope.TopicsToCreate?.AddRange(plan.TopicsToCreate);
         return null;
     }
+
+    private static StreamsGroupHeartbeatResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) =>
+        new() { SubtopologyId = subtopologyId, Partitions = partitions };
 
     private void ReportStatus(StreamsGroup group, StreamsMember member, TopicPlan plan, StreamsGroupHeartbeatResponse response, in Step step)
     {
@@ -222,17 +292,17 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             Report(response, StreamsStatus.AssignmentDelayed, $"Tasks are assigned once the {cause} has passed.");
         }
 
-        if (plan.NotReadyReason is var (status, detail))
+        if (plan.NotReadyReason is { } reason)
         {
-            Report(response, status, detail);
+            Report(response, reason.Status, reason.Detail);
         }
 
-        if (group.ShutdownRequestedBy is { } asker)
+        if (group.ShutdownRequestedBy is { } requesterId)
         {
             Report(
                 response,
                 StreamsStatus.ShutdownApplication,
-                $"Member {asker} has asked all instances of the application to stop. Its log tells why.");
+                $"Member {requesterId} has asked all instances of the application to stop. Its log tells why.");
         }
     }
 
@@ -240,8 +310,11 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     private TimeSpan IntervalOf(in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
     {
         var interval = settings.Streams.HeartbeatIntervalOf(group.Id, step.Cluster);
-        var isSettled = group.Epoch == group.AssignmentEpoch && member.Epoch == group.AssignmentEpoch && member.State == MemberState.Stable
-            && _targets.RestOfInterval(group, step) == TimeSpan.Zero;
+        var isReconciled = group.Epoch == group.AssignmentEpoch
+            && member.Epoch == group.AssignmentEpoch
+            && member.State == MemberState.Stable;
+        var isSettled = isReconciled && _targets.RestOfInterval(group, step) == TimeSpan.Zero;
+
         // Java's client gives up after two intervals without its source topics, so that time must not be shortened.
         if (isSettled || plan.NotReadyReason is not null)
         {
@@ -258,7 +331,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             + StreamsRecords.SizeOf(StreamsRecords.OfTopology(group.Id, topology))
             + StreamsRecords.SizeOf(StreamsRecords.OfEpoch(group.Id, group))
             + StreamsRecords.SizeOf(StreamsRecords.OfAssignment(group.Id, group));
-        return bytes <= settings.MaxBatchBytes / 2 ? null : new GroupError(
+        if (bytes <= settings.MaxBatchBytes / 2)
+        {
+            return null;
+        }
+
+        return new GroupError(
             ErrorCode.InvalidRequest,
             $"The member and its topology take {bytes} bytes, more than half of what a batch may have (message.max.bytes).");
     }

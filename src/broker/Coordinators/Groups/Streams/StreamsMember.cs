@@ -39,7 +39,19 @@ internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochM
     public ImmutableSortedDictionary<TaskId, int> Since { get; init; } = ImmutableSortedDictionary<TaskId, int>.Empty;
 
     /// <summary>A member of which only the id is known so far. It counts as a process of its own.</summary>
-    public static StreamsMember Unknown(string id) => new(id, new MemberProfile("", "", null, -1, 0, id, null, []));
+    public static StreamsMember Unknown(string id)
+    {
+        var profile = new MemberProfile(
+            ClientId: "",
+            ClientHost: "",
+            Rack: null,
+            RebalanceTimeoutMs: -1,
+            TopologyEpoch: 0,
+            ProcessId: id,
+            Endpoint: null,
+            Tags: []);
+        return new StreamsMember(id, profile);
+    }
 
     public override string ToString() =>
         $"{Id} {Profile} tags={string.Join(',', Profile.Tags)} epoch={Epoch} after {PreviousEpoch} {State} {Tasks} revoking {Revoking} "

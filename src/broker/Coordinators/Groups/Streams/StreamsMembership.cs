@@ -21,8 +21,8 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     /// <returns>The member as it is after this step, which may be the same.</returns>
     public StreamsMember Advance(StreamsGroup group, StreamsMember member, TaskSet? owned, in Step step)
     {
-        bool MayOwn(TaskSet revoked) => revoked.Count > 0 && (owned is null || owned.Overlaps(revoked));
-        if ((member.State == MemberState.Stable && member.Epoch == group.AssignmentEpoch) || MayOwn(member.Revoking))
+        var isReconciled = member.State == MemberState.Stable && member.Epoch == group.AssignmentEpoch;
+        if (isReconciled || MayStillOwnAny(member.Revoking, owned))
         {
             return member;
         }
@@ -30,23 +30,27 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         var target = group.TargetOf(member.Id);
         var lost = member.Tasks.Except(target);
         var kept = member.Tasks.Except(lost);
-        var moved = MayOwn(lost) ? member with { State = MemberState.Revoking, Tasks = kept, Revoking = lost } : Receive(group, member, kept);
-        if (moved == member)
+        StreamsMember updated;
+        if (MayStillOwnAny(lost, owned))
+        {
+            updated = member with { State = MemberState.Revoking, Tasks = kept, Revoking = lost };
+        }
+        else
+        {
+            updated = Receive(group, member, kept);
+        }
+
+        if (updated == member)
         {
             return member;
         }
 
-        moved = moved with
-        {
-            PreviousEpoch = member.Epoch,
-            Since = moved.Tasks.Active.Union(moved.Revoking.Active).ToImmutableSortedDictionary(
-                task => task, task => member.Tasks.Active.Contains(task) ? member.Since[task] : moved.Epoch),
-        };
-        group.Set(moved);
-        step.Effects.Append(StreamsRecords.OfPosition(group.Id, member.Id, moved));
+        updated = updated with { PreviousEpoch = member.Epoch, Since = GetAssignmentEpochs(member, updated) };
+        group.Set(updated);
+        step.Effects.Append(StreamsRecords.OfPosition(group.Id, member.Id, updated));
         _revocations.End(group.Id, member.Id, step);
-        AwaitRevocation(group, moved, step);
-        return moved;
+        AwaitRevocation(group, updated, step);
+        return updated;
     }
 
     /// <summary>Removes a member. The next heartbeat of another member assigns its tasks.</summary>
@@ -81,23 +85,56 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
 
     public bool TryFire(TimerName timer, in Step step)
     {
-        var sessions = timer.Kind switch { SessionTimer => _sessions, RevocationTimer => _revocations, _ => null };
-        if (sessions?.IsOver(timer, step) == true && groups.TryGet(timer.Owner, out StreamsGroup? group)
+        var sessions = timer.Kind switch
+        {
+            SessionTimer => _sessions,
+            RevocationTimer => _revocations,
+            _ => null,
+        };
+        if (sessions is null)
+        {
+            return false;
+        }
+
+        if (sessions.IsOver(timer, step)
+            && groups.TryGet(timer.Owner, out StreamsGroup? group)
             && group.TryGetMember(timer.Member, out var member))
         {
             Remove(group, member, step);
         }
 
-        return sessions is not null;
+        return true;
+    }
+
+    private static bool MayStillOwnAny(TaskSet revoked, TaskSet? owned)
+    {
+        if (revoked.Count == 0)
+        {
+            return false;
+        }
+
+        return owned is null || owned.Overlaps(revoked);
+    }
+
+    /// <summary>A task that the member already ran keeps its epoch. A new task gets the member's new epoch.</summary>
+    private static ImmutableSortedDictionary<TaskId, int> GetAssignmentEpochs(StreamsMember former, StreamsMember updated)
+    {
+        var epochs = ImmutableSortedDictionary.CreateBuilder<TaskId, int>();
+        foreach (var task in updated.Tasks.Active.Union(updated.Revoking.Active))
+        {
+            epochs[task] = former.Tasks.Active.Contains(task) ? former.Since[task] : updated.Epoch;
+        }
+
+        return epochs.ToImmutable();
     }
 
     private static StreamsMember Receive(StreamsGroup group, StreamsMember member, TaskSet kept)
     {
         var target = group.TargetOf(member.Id);
-        var wanted = target.Except(kept);
+        var missing = target.Except(kept);
         var tasks = kept.Union(new TaskSet(
-            [.. wanted.Active.Where(task => group.IsFree(task, asActive: true, member))],
-            [.. wanted.Standby.Where(task => group.IsFree(task, asActive: false, member))]));
+            [.. missing.Active.Where(task => group.IsFree(task, asActive: true, member))],
+            [.. missing.Standby.Where(task => group.IsFree(task, asActive: false, member))]));
         return member with
         {
             Epoch = group.AssignmentEpoch,

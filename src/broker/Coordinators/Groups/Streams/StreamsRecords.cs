@@ -13,41 +13,69 @@ internal static class StreamsRecords
     /// <summary>The records of streams groups count a member's states from 1.</summary>
     public const sbyte FirstState = 1;
 
-    public static CoordinatorRecord OfEpoch(string groupId, StreamsGroup? group) => new(
-        new StreamsGroupMetadataKey { GroupId = groupId },
-        group is null ? null : new StreamsGroupMetadataValue
+    public static CoordinatorRecord OfEpoch(string groupId, StreamsGroup? group)
+    {
+        var key = new StreamsGroupMetadataKey { GroupId = groupId };
+        if (group is null)
+        {
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        var standbyReplicas = group.StandbyReplicas.ToString(CultureInfo.InvariantCulture);
+        return new CoordinatorRecord(key, new StreamsGroupMetadataValue
         {
             Epoch = group.Epoch,
             MetadataHash = group.TopicsHash,
             ValidatedTopologyEpoch = group.ValidatedTopologyEpoch,
-            LastAssignmentConfigs = [new() { Key = StandbyReplicasKey, Value = group.StandbyReplicas.ToString(CultureInfo.InvariantCulture) }],
+            LastAssignmentConfigs = [new() { Key = StandbyReplicasKey, Value = standbyReplicas }],
         });
+    }
 
     public static CoordinatorRecord OfTopology(string groupId, Topology? topology) =>
         new(new StreamsGroupTopologyKey { GroupId = groupId }, topology?.Record);
 
-    public static CoordinatorRecord OfAssignment(string groupId, StreamsGroup? group) => new(
-        new StreamsGroupTargetAssignmentMetadataKey { GroupId = groupId },
-        group is null
-            ? null
-            : new StreamsGroupTargetAssignmentMetadataValue { AssignmentEpoch = group.AssignmentEpoch, AssignmentTimestamp = group.AssignedAtMs });
+    public static CoordinatorRecord OfAssignment(string groupId, StreamsGroup? group)
+    {
+        var key = new StreamsGroupTargetAssignmentMetadataKey { GroupId = groupId };
+        if (group is null)
+        {
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        return new CoordinatorRecord(key, new StreamsGroupTargetAssignmentMetadataValue
+        {
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignmentTimestamp = group.AssignedAtMs,
+        });
+    }
 
     public static CoordinatorRecord OfTarget(string groupId, string memberId, TaskSet? target)
     {
-        static StreamsGroupTargetAssignmentMemberValue.TaskIds Ids(string part, List<int> partitions) =>
-            new() { SubtopologyId = part, Partitions = partitions };
-        return new(
-            new StreamsGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId },
-            target is null ? null : new StreamsGroupTargetAssignmentMemberValue
-            {
-                ActiveTasks = TaskSet.ToLists(target.Active, Ids),
-                StandbyTasks = TaskSet.ToLists(target.Standby, Ids),
-            });
+        var key = new StreamsGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId };
+        if (target is null)
+        {
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        return new CoordinatorRecord(key, new StreamsGroupTargetAssignmentMemberValue
+        {
+            ActiveTasks = TaskSet.ToLists(target.Active, ToTaskIds),
+            StandbyTasks = TaskSet.ToLists(target.Standby, ToTaskIds),
+        });
+
+        static StreamsGroupTargetAssignmentMemberValue.TaskIds ToTaskIds(string subtopology, List<int> partitions) =>
+            new() { SubtopologyId = subtopology, Partitions = partitions };
     }
 
-    public static CoordinatorRecord OfProfile(string groupId, string memberId, MemberProfile? profile) => new(
-        new StreamsGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId },
-        profile is null ? null : new StreamsGroupMemberMetadataValue
+    public static CoordinatorRecord OfProfile(string groupId, string memberId, MemberProfile? profile)
+    {
+        var key = new StreamsGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId };
+        if (profile is null)
+        {
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        return new CoordinatorRecord(key, new StreamsGroupMemberMetadataValue
         {
             InstanceId = null,
             RackId = profile.Rack,
@@ -59,30 +87,37 @@ internal static class StreamsRecords
             UserEndpoint = profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
             ClientTags = [.. profile.Tags.Select(tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
         });
+    }
 
     /// <summary>The record of a member's current assignment.</summary>
     public static CoordinatorRecord OfPosition(string groupId, string memberId, StreamsMember? member)
     {
-        static StreamsGroupCurrentMemberAssignmentValue.TaskIds Standby(string part, List<int> partitions) =>
-            new() { SubtopologyId = part, Partitions = partitions };
-        StreamsGroupCurrentMemberAssignmentValue.TaskIds Active(string part, List<int> partitions) => new()
+        var key = new StreamsGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId };
+        if (member is null)
         {
-            SubtopologyId = part,
+            return new CoordinatorRecord(key, Value: null);
+        }
+
+        return new CoordinatorRecord(key, new StreamsGroupCurrentMemberAssignmentValue
+        {
+            MemberEpoch = member.Epoch,
+            PreviousMemberEpoch = member.PreviousEpoch,
+            State = (sbyte)(member.State + FirstState),
+            ActiveTasks = TaskSet.ToLists(member.Tasks.Active, ToActiveIds),
+            StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, ToStandbyIds),
+            ActiveTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Active, ToActiveIds),
+            StandbyTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Standby, ToStandbyIds),
+        });
+
+        StreamsGroupCurrentMemberAssignmentValue.TaskIds ToActiveIds(string subtopology, List<int> partitions) => new()
+        {
+            SubtopologyId = subtopology,
             Partitions = partitions,
-            AssignmentEpochs = partitions.ConvertAll(partition => member!.Since[new TaskId(part, partition)]),
+            AssignmentEpochs = partitions.ConvertAll(partition => member.Since[new TaskId(subtopology, partition)]),
         };
-        return new(
-            new StreamsGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId },
-            member is null ? null : new StreamsGroupCurrentMemberAssignmentValue
-            {
-                MemberEpoch = member.Epoch,
-                PreviousMemberEpoch = member.PreviousEpoch,
-                State = (sbyte)(member.State + FirstState),
-                ActiveTasks = TaskSet.ToLists(member.Tasks.Active, Active),
-                StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, Standby),
-                ActiveTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Active, Active),
-                StandbyTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Standby, Standby),
-            });
+
+        static StreamsGroupCurrentMemberAssignmentValue.TaskIds ToStandbyIds(string subtopology, List<int> partitions) =>
+            new() { SubtopologyId = subtopology, Partitions = partitions };
     }
 
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>

@@ -15,21 +15,46 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         On<StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue>(ApplyPosition);
         On<StreamsGroupMemberMetadataKey, StreamsGroupMemberMetadataValue>(ApplyProfile);
         On<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(ApplyTopology);
-        On<StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue>((group, _, recorded) =>
+        On<StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue>(ApplyAssignmentEpoch);
+        On<StreamsGroupTargetAssignmentMemberKey, StreamsGroupTargetAssignmentMemberValue>(ApplyTargetAssignment);
+    }
+
+    private static void ApplyAssignmentEpoch(
+        StreamsGroup group,
+        StreamsGroupTargetAssignmentMetadataKey key,
+        StreamsGroupTargetAssignmentMetadataValue? recorded)
+    {
+        group.AssignmentEpoch = recorded?.AssignmentEpoch ?? StreamsGroup.FirstEpoch;
+        group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
+    }
+
+    private static void ApplyTargetAssignment(
+        StreamsGroup group,
+        StreamsGroupTargetAssignmentMemberKey key,
+        StreamsGroupTargetAssignmentMemberValue? recorded)
+    {
+        if (recorded is null)
         {
-            group.AssignmentEpoch = recorded?.AssignmentEpoch ?? StreamsGroup.FirstEpoch;
-            group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
-        });
-        On<StreamsGroupTargetAssignmentMemberKey, StreamsGroupTargetAssignmentMemberValue>((group, key, recorded) => group.SetTarget(
-            key.MemberId,
-            recorded is null ? null : TaskSet.Of(recorded.ActiveTasks, recorded.StandbyTasks, ids => (ids.SubtopologyId, ids.Partitions))));
+            group.SetTarget(key.MemberId, null);
+            return;
+        }
+
+        var tasks = TaskSet.Of(recorded.ActiveTasks, recorded.StandbyTasks, ids => (ids.SubtopologyId, ids.Partitions));
+        group.SetTarget(key.MemberId, tasks);
     }
 
     /// <summary>A topology that this version refuses counts as none: the members then join again, and learn what is wrong with it.</summary>
     private static void ApplyTopology(StreamsGroup group, StreamsGroupTopologyKey key, StreamsGroupTopologyValue? recorded)
     {
-        var topology = recorded is null ? null : new Topology(recorded);
-        group.Topology = topology?.FindProblem() is null ? topology : null;
+        if (recorded is null)
+        {
+            group.Topology = null;
+            return;
+        }
+
+        var topology = new Topology(recorded);
+        var isValid = topology.FindProblem() is null;
+        group.Topology = isValid ? topology : null;
     }
 
     private static void ApplyProfile(StreamsGroup group, StreamsGroupMemberMetadataKey key, StreamsGroupMemberMetadataValue? recorded)
@@ -40,7 +65,12 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             return;
         }
 
-        group.Set((group.TryGetMember(key.MemberId, out var member) ? member : StreamsMember.Unknown(key.MemberId)) with
+        if (!group.TryGetMember(key.MemberId, out var member))
+        {
+            member = StreamsMember.Unknown(key.MemberId);
+        }
+
+        group.Set(member with
         {
             Profile = new MemberProfile(
                 recorded.ClientId,
@@ -69,17 +99,19 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             return;
         }
 
-        var since = ImmutableSortedDictionary.CreateBuilder<TaskId, int>();
+        var assignmentEpochs = ImmutableSortedDictionary.CreateBuilder<TaskId, int>();
         foreach (var ids in recorded.ActiveTasks.Concat(recorded.ActiveTasksPendingRevocation))
         {
+            var epochs = ids.AssignmentEpochs;
             foreach (var (index, partition) in ids.Partitions.Index())
             {
-                since[new TaskId(ids.SubtopologyId, partition)] =
-                    index < ids.AssignmentEpochs?.Count ? ids.AssignmentEpochs[index] : recorded.MemberEpoch;
+                var epoch = epochs is not null && index < epochs.Count ? epochs[index] : recorded.MemberEpoch;
+                assignmentEpochs[new TaskId(ids.SubtopologyId, partition)] = epoch;
             }
         }
 
-        group.Set((member ?? StreamsMember.Unknown(key.MemberId)) with
+        member ??= StreamsMember.Unknown(key.MemberId);
+        group.Set(member with
         {
             Epoch = recorded.MemberEpoch,
             PreviousEpoch = recorded.PreviousMemberEpoch,
@@ -87,7 +119,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             Tasks = TaskSet.Of(recorded.ActiveTasks, recorded.StandbyTasks, ids => (ids.SubtopologyId, ids.Partitions)),
             Revoking = TaskSet.Of(
                 recorded.ActiveTasksPendingRevocation, recorded.StandbyTasksPendingRevocation, ids => (ids.SubtopologyId, ids.Partitions)),
-            Since = since.ToImmutable(),
+            Since = assignmentEpochs.ToImmutable(),
         });
     }
 
@@ -102,7 +134,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.Epoch = recorded.Epoch;
         group.TopicsHash = recorded.MetadataHash;
         group.ValidatedTopologyEpoch = recorded.ValidatedTopologyEpoch;
-        var copies = recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
-        group.StandbyReplicas = int.TryParse(copies, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        var replicasText = recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
+        group.StandbyReplicas = int.TryParse(replicasText, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
     }
 }

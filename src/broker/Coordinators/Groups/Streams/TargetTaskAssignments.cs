@@ -14,13 +14,15 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     public TopicPlan Refresh(StreamsGroup group, bool isChanged, in Step step)
     {
         var (plan, hash) = group.PlanFor(step.Cluster);
-        var basis = (
-            hash, plan.NotReadyReason is null ? group.Topology!.Epoch : StreamsGroup.NotValidated,
-            settings.StandbyReplicasOf(group.Id, step.Cluster));
-        if (isChanged || basis != (group.TopicsHash, group.ValidatedTopologyEpoch, group.StandbyReplicas))
+        var validatedEpoch = plan.NotReadyReason is null ? group.Topology!.Epoch : StreamsGroup.NotValidated;
+        var standbyReplicas = settings.StandbyReplicasOf(group.Id, step.Cluster);
+        var haveTopicsChanged = hash != group.TopicsHash || validatedEpoch != group.ValidatedTopologyEpoch;
+        if (isChanged || haveTopicsChanged || standbyReplicas != group.StandbyReplicas)
         {
             group.Epoch++;
-            (group.TopicsHash, group.ValidatedTopologyEpoch, group.StandbyReplicas) = basis;
+            group.TopicsHash = hash;
+            group.ValidatedTopologyEpoch = validatedEpoch;
+            group.StandbyReplicas = standbyReplicas;
             step.Effects.Append(StreamsRecords.OfEpoch(group.Id, group));
         }
 
@@ -28,15 +30,28 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     }
 
     /// <summary>How long the assignment that the group needs must still wait, so that members that join together are assigned together.</summary>
-    public TimeSpan DelayOf(StreamsGroup group, in Step step) =>
-        group.Epoch <= group.AssignmentEpoch ? TimeSpan.Zero
-        : step.Now < group.GathersUntil ? group.GathersUntil - step.Now
-        : group.Members.Count == 1 ? TimeSpan.Zero
-        : RestOfInterval(group, step);
+    public TimeSpan DelayOf(StreamsGroup group, in Step step)
+    {
+        if (group.Epoch <= group.AssignmentEpoch)
+        {
+            return TimeSpan.Zero;
+        }
+
+        if (step.Now < group.GathersUntil)
+        {
+            return group.GathersUntil - step.Now;
+        }
+
+        return group.Members.Count == 1 ? TimeSpan.Zero : RestOfInterval(group, step);
+    }
 
     /// <summary>What is left of the assignment interval that began with the last assignment.</summary>
-    public TimeSpan RestOfInterval(StreamsGroup group, in Step step) => TimeSpan.FromMilliseconds(
-        Math.Max(0, settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds - Math.Abs(step.WallTimeMs - group.AssignedAtMs)));
+    public TimeSpan RestOfInterval(StreamsGroup group, in Step step)
+    {
+        var intervalMs = settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var assignmentAgeMs = Math.Abs(step.WallTimeMs - group.AssignedAtMs);
+        return TimeSpan.FromMilliseconds(Math.Max(0, intervalMs - assignmentAgeMs));
+    }
 
     /// <summary>Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.</summary>
     public GroupError? Assign(StreamsGroup group, TopicPlan plan, in Step step)
@@ -55,12 +70,15 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
         }
 
         var runners = group.Members.Select(member => new TaskRunner(member.Id, member.Profile.ProcessId, group.TargetOf(member.Id))).ToList();
-        var changed = StickyTaskAssignor.Assign(plan.Tasks, runners, group.StandbyReplicas)
+        var changedTargets = StickyTaskAssignor.Assign(plan.Tasks, runners, group.StandbyReplicas)
             .Where(target => target.Value != group.TargetOf(target.Key))
             .Select(target => (MemberId: target.Key, Tasks: target.Value, Record: StreamsRecords.OfTarget(group.Id, target.Key, target.Value)))
             .ToList();
-        var sizes = changed.ConvertAll(target => StreamsRecords.SizeOf(target.Record));
-        var bytes = sizes.Sum() + (PositionPerTarget * sizes.DefaultIfEmpty().Max());
+        var sizes = changedTargets.ConvertAll(target => StreamsRecords.SizeOf(target.Record));
+
+        // The same batch may also hold the current assignment of one member.
+        var maxCurrentAssignmentBytes = PositionPerTarget * sizes.DefaultIfEmpty().Max();
+        var bytes = sizes.Sum() + maxCurrentAssignmentBytes;
         if (bytes > maxBytes)
         {
             return new GroupError(
@@ -68,13 +86,14 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
                 $"The assignment of group {group.Id} takes {bytes} bytes, more than half of what a batch may have (message.max.bytes).");
         }
 
-        foreach (var (memberId, tasks, record) in changed)
+        foreach (var (memberId, tasks, record) in changedTargets)
         {
             group.SetTarget(memberId, tasks);
             step.Effects.Append(record);
         }
 
-        (group.AssignmentEpoch, group.AssignedAtMs) = (group.Epoch, step.WallTimeMs);
+        group.AssignmentEpoch = group.Epoch;
+        group.AssignedAtMs = step.WallTimeMs;
         step.Effects.Append(StreamsRecords.OfAssignment(group.Id, group));
         return null;
     }

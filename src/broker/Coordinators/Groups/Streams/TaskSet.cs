@@ -5,8 +5,11 @@ namespace Milena.Coordinators.Groups.Streams;
 /// <summary>A task reads the partition of this number in each source topic of its subtopology.</summary>
 internal readonly record struct TaskId(string Subtopology, int Partition) : IComparable<TaskId>
 {
-    public int CompareTo(TaskId other) =>
-        Subtopology == other.Subtopology ? Partition.CompareTo(other.Partition) : string.CompareOrdinal(Subtopology, other.Subtopology);
+    public int CompareTo(TaskId other)
+    {
+        var order = string.CompareOrdinal(Subtopology, other.Subtopology);
+        return order != 0 ? order : Partition.CompareTo(other.Partition);
+    }
 
     public override string ToString() => $"{Subtopology}_{Partition}";
 }
@@ -23,9 +26,9 @@ internal sealed record TaskSet(ImmutableSortedSet<TaskId> Active, ImmutableSorte
     /// <summary>Reads tasks that are grouped by subtopology, as messages and records list them.</summary>
     public static TaskSet Of<T>(IEnumerable<T> active, IEnumerable<T> standby, Func<T, (string Subtopology, List<int> Partitions)> read)
     {
-        ImmutableSortedSet<TaskId> Read(IEnumerable<T> lists) =>
+        ImmutableSortedSet<TaskId> ReadTaskIds(IEnumerable<T> lists) =>
             [.. lists.Select(read).SelectMany(list => list.Partitions.Select(partition => new TaskId(list.Subtopology, partition)))];
-        return new TaskSet(Read(active), Read(standby));
+        return new TaskSet(ReadTaskIds(active), ReadTaskIds(standby));
     }
 
     /// <summary>Groups tasks by subtopology, as messages and records list them.</summary>

@@ -21,6 +21,8 @@ internal sealed class TopicPlan
     /// <summary>How many names a status lists.</summary>
     private const int NamesShown = 3;
 
+    private const short DefaultReplicationFactor = -1;
+
     private readonly Topology _topology;
     private readonly MetadataImage _cluster;
     private readonly Dictionary<string, int> _internalSizes = [];
@@ -30,18 +32,32 @@ internal sealed class TopicPlan
     {
         _topology = topology;
         _cluster = cluster;
-        if (topology.Parts.SelectMany(part => part.SourceTopics).Where(topic => cluster.FindTopic(topic) is null).ToList() is { Count: > 0 } absent)
+        var absent = topology.Parts
+            .SelectMany(subtopology => subtopology.SourceTopics)
+            .Where(topic => cluster.FindTopic(topic) is null)
+            .ToList();
+        if (absent.Count > 0)
         {
             NotReadyReason = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {Summary(absent)}. Create them.");
             return;
         }
 
         _internalSizes = topology.SizeRepartitionTopics(Existing);
-        if ((Copartition() ?? SizeChangelogs()) is { } mismatch)
+        var mismatch = Copartition();
+        if (mismatch is null)
+        {
+            SizeChangelogs();
+            mismatch = CheckExistingInternalTopics();
+        }
+
+        if (mismatch is not null)
         {
             NotReadyReason = (StreamsStatus.IncorrectlyPartitionedTopics, mismatch);
+            return;
         }
-        else if (Missing.Select(topic => topic.Name).ToList() is { Count: > 0 } missing)
+
+        var missing = Missing.Select(topic => topic.Name).ToList();
+        if (missing.Count > 0)
         {
             NotReadyReason = (StreamsStatus.MissingInternalTopics, $"Waiting for the creation of internal topics: {Summary(missing)}");
         }
@@ -51,26 +67,18 @@ internal sealed class TopicPlan
     public (StreamsStatus Status, string Detail)? NotReadyReason { get; }
 
     /// <summary>The internal topics to create; none while there is another obstacle.</summary>
-    public IEnumerable<CreateTopicsRequest.CreatableTopic> TopicsToCreate => NotReadyReason?.Status != StreamsStatus.MissingInternalTopics
-        ? []
-        : Missing.Select(topic => new CreateTopicsRequest.CreatableTopic
-        {
-            Name = topic.Name,
-            NumPartitions = _internalSizes[topic.Name],
-            ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
-            Configs = topic.TopicConfigs.ConvertAll(config =>
-                new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
-        });
+    public IEnumerable<CreateTopicsRequest.CreatableTopic> TopicsToCreate =>
+        NotReadyReason?.Status == StreamsStatus.MissingInternalTopics ? Missing.Select(ToCreatableTopic) : [];
 
     /// <summary>All tasks, and whether each has state. None while there is an obstacle.</summary>
-    public IEnumerable<(TaskId Id, bool IsStateful)> Tasks => NotReadyReason is not null ? [] : _topology.Parts.SelectMany(part =>
-        Enumerable.Range(0, TaskCountOf(part)).Select(partition => (new TaskId(part.SubtopologyId, partition), part.StateChangelogTopics.Count > 0)));
+    public IEnumerable<(TaskId Id, bool IsStateful)> Tasks =>
+        NotReadyReason is null ? _topology.Parts.SelectMany(GetTasks) : [];
 
     /// <summary>The number of <see cref="Tasks"/>, without listing them.</summary>
-    public long TaskCount => NotReadyReason is not null ? 0 : _topology.Parts.Sum(part => (long)TaskCountOf(part));
+    public long TaskCount => NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)TaskCountOf(subtopology));
 
     private IEnumerable<StreamsGroupTopologyValue.TopicInfo> Internal =>
-        _topology.Parts.SelectMany(part => part.RepartitionSourceTopics.Concat(part.StateChangelogTopics)).DistinctBy(topic => topic.Name);
+        _topology.Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)).DistinctBy(topic => topic.Name);
 
     private IEnumerable<StreamsGroupTopologyValue.TopicInfo> Missing => Internal.Where(topic => Existing(topic.Name) == 0);
 
@@ -80,12 +88,33 @@ internal sealed class TopicPlan
     private static string Summary(List<string> topics)
     {
         var names = topics.Distinct().Order(StringComparer.Ordinal).ToList();
-        return string.Join(", ", names.Take(NamesShown)) + (names.Count > NamesShown ? $" and {names.Count - NamesShown} more" : "");
+        var firstNames = string.Join(", ", names.Take(NamesShown));
+        var suffix = names.Count > NamesShown ? $" and {names.Count - NamesShown} more" : "";
+        return firstNames + suffix;
     }
 
-    /// <summary>The number of a subtopology's tasks.</summary>
-    private int TaskCountOf(Subtopology part) =>
-        part.SourceTopics.Select(Existing).Concat(part.RepartitionSourceTopics.Select(topic => _internalSizes[topic.Name])).Max();
+    private CreateTopicsRequest.CreatableTopic ToCreatableTopic(StreamsGroupTopologyValue.TopicInfo topic) => new()
+    {
+        Name = topic.Name,
+        NumPartitions = _internalSizes[topic.Name],
+        ReplicationFactor = topic.ReplicationFactor == 0 ? DefaultReplicationFactor : topic.ReplicationFactor,
+        Configs = topic.TopicConfigs.ConvertAll(config =>
+            new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
+    };
+
+    private IEnumerable<(TaskId Id, bool IsStateful)> GetTasks(Subtopology subtopology)
+    {
+        var isStateful = subtopology.StateChangelogTopics.Count > 0;
+        return Enumerable.Range(0, TaskCountOf(subtopology))
+            .Select(partition => (new TaskId(subtopology.SubtopologyId, partition), isStateful));
+    }
+
+    private int TaskCountOf(Subtopology subtopology)
+    {
+        var sourceCounts = subtopology.SourceTopics.Select(Existing);
+        var repartitionCounts = subtopology.RepartitionSourceTopics.Select(topic => _internalSizes[topic.Name]);
+        return sourceCounts.Concat(repartitionCounts).Max();
+    }
 
     /// <summary>
     /// Gives topics that are joined the same number of partitions. Source topics and repartition topics with a count of their own decide; without
@@ -94,43 +123,83 @@ internal sealed class TopicPlan
     /// <returns>Null unless deciding topics differ.</returns>
     private string? Copartition()
     {
-        foreach (var (part, group) in _topology.Parts.SelectMany(part => part.CopartitionGroups.Select(group => (part, group))))
+        foreach (var subtopology in _topology.Parts)
         {
-            var repartitioned = group.RepartitionSourceTopics.ConvertAll(index => part.RepartitionSourceTopics[index]);
-            var deciding = group.SourceTopics.Select(index => (Name: part.SourceTopics[index], Partitions: Existing(part.SourceTopics[index])))
-                .Concat(repartitioned.Where(topic => topic.Partitions > 0).Select(topic => (topic.Name, topic.Partitions)))
-                .OrderBy(topic => topic.Name, StringComparer.Ordinal).ToList();
-            if (deciding.Exists(topic => topic.Partitions != deciding[0].Partitions))
+            foreach (var group in subtopology.CopartitionGroups)
             {
-                var counts = string.Join(", ", deciding.Select(topic => $"{topic.Name}={topic.Partitions}"));
-                return $"Topics that are read together need equal partition counts, and these differ: {counts}.";
+                var mismatch = AlignPartitionCounts(subtopology, group);
+                if (mismatch is not null)
+                {
+                    return mismatch;
+                }
             }
+        }
 
-            var size = deciding.Count > 0 ? deciding[0].Partitions : repartitioned.Select(topic => _internalSizes[topic.Name]).DefaultIfEmpty().Max();
-            repartitioned.ForEach(topic => _internalSizes[topic.Name] = size);
+        return null;
+    }
+
+    private string? AlignPartitionCounts(Subtopology subtopology, StreamsGroupTopologyValue.CopartitionGroup group)
+    {
+        var repartitionTopics = group.RepartitionSourceTopics.ConvertAll(
+            index => subtopology.RepartitionSourceTopics[index]);
+        var sourceCounts = group.SourceTopics
+            .Select(index => subtopology.SourceTopics[index])
+            .Select(name => (Name: name, Partitions: Existing(name)));
+        var explicitCounts = repartitionTopics
+            .Where(topic => topic.Partitions > 0)
+            .Select(topic => (topic.Name, topic.Partitions));
+        var fixedCounts = sourceCounts.Concat(explicitCounts)
+            .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+            .ToList();
+        if (fixedCounts.Exists(topic => topic.Partitions != fixedCounts[0].Partitions))
+        {
+            var counts = string.Join(", ", fixedCounts.Select(topic => $"{topic.Name}={topic.Partitions}"));
+            return $"Topics that are read together need equal partition counts, and these differ: {counts}.";
+        }
+
+        var derivedCounts = repartitionTopics.Select(topic => _internalSizes[topic.Name]);
+        var partitionCount = fixedCounts.Count > 0 ? fixedCounts[0].Partitions : derivedCounts.DefaultIfEmpty().Max();
+        foreach (var topic in repartitionTopics)
+        {
+            _internalSizes[topic.Name] = partitionCount;
         }
 
         return null;
     }
 
     /// <summary>Gives each changelog a partition for each task that writes it.</summary>
-    /// <returns>Null unless an internal topic exists with another number of partitions.</returns>
-    private string? SizeChangelogs()
+    private void SizeChangelogs()
     {
-        foreach (var part in _topology.Parts)
+        foreach (var subtopology in _topology.Parts)
         {
-            var taskCount = TaskCountOf(part);
-            foreach (var name in part.StateChangelogTopics.Select(topic => topic.Name))
+            var taskCount = TaskCountOf(subtopology);
+            foreach (var name in subtopology.StateChangelogTopics.Select(topic => topic.Name))
             {
-                // A table may use the topic that it reads as its changelog, and that topic has its size already.
-                _internalSizes[name] = !_topology.ReadersOf(name).Any() ? Math.Max(taskCount, _internalSizes.GetValueOrDefault(name))
-                    : _internalSizes.GetValueOrDefault(name, Existing(name));
+                if (_topology.ReadersOf(name).Any())
+                {
+                    // A table may use the topic that it reads as its changelog, and that topic has its size already.
+                    _internalSizes[name] = _internalSizes.GetValueOrDefault(name, Existing(name));
+                }
+                else
+                {
+                    _internalSizes[name] = Math.Max(taskCount, _internalSizes.GetValueOrDefault(name));
+                }
+            }
+        }
+    }
+
+    /// <returns>Null unless an internal topic exists with another number of partitions.</returns>
+    private string? CheckExistingInternalTopics()
+    {
+        foreach (var name in Internal.Select(topic => topic.Name))
+        {
+            var actual = Existing(name);
+            if (actual > 0 && actual != _internalSizes[name])
+            {
+                return $"The internal topic {name} has {actual} partitions, and the topology needs {_internalSizes[name]}. Reset the application.";
             }
         }
 
-        var wrong = Internal.Select(topic => topic.Name).FirstOrDefault(name => Existing(name) > 0 && Existing(name) != _internalSizes[name]);
-        return wrong is not null
-            ? $"The internal topic {wrong} has {Existing(wrong)} partitions, and the topology needs {_internalSizes[wrong]}. Reset the application."
-            : null;
+        return null;
     }
 }

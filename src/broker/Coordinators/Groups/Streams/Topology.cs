@@ -17,8 +17,12 @@ internal sealed class Topology
     public Topology(StreamsGroupTopologyValue record)
     {
         Record = record;
-        record.Subtopologies.ForEach(part => _byId[part.SubtopologyId] = part);
-        _readers = record.Subtopologies.SelectMany(part => InputsOf(part).Select(topic => (topic, part.SubtopologyId)))
+        foreach (var subtopology in record.Subtopologies)
+        {
+            _byId[subtopology.SubtopologyId] = subtopology;
+        }
+
+        _readers = record.Subtopologies.SelectMany(subtopology => InputsOf(subtopology).Select(topic => (topic, subtopology.SubtopologyId)))
             .ToLookup(pair => pair.topic, pair => pair.SubtopologyId, StringComparer.Ordinal);
     }
 
@@ -30,27 +34,17 @@ internal sealed class Topology
 
     /// <summary>The source, repartition and changelog topics, each once.</summary>
     public IEnumerable<string> Topics =>
-        Parts.SelectMany(part => InputsOf(part).Concat(part.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
+        Parts.SelectMany(subtopology => InputsOf(subtopology).Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
 
     /// <summary>Copies the topology of a heartbeat. Subtopologies, internal topics' settings and changelogs get a fixed order.</summary>
-    public static Topology From(StreamsGroupHeartbeatRequest.TopologyStruct sent) => new(new StreamsGroupTopologyValue
+    public static Topology From(StreamsGroupHeartbeatRequest.TopologyStruct sent)
     {
-        Epoch = sent.Epoch,
-        Subtopologies = [.. sent.Subtopologies.OrderBy(part => part.SubtopologyId.Length).ThenBy(part => part.SubtopologyId, StringComparer.Ordinal)
-            .Select(part => new Subtopology
-            {
-                SubtopologyId = part.SubtopologyId,
-                SourceTopics = [.. part.SourceTopics],
-                StateChangelogTopics = [.. part.StateChangelogTopics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(Copy)],
-                RepartitionSinkTopics = [.. part.RepartitionSinkTopics.Order(StringComparer.Ordinal)],
-                RepartitionSourceTopics = part.RepartitionSourceTopics.ConvertAll(Copy),
-                CopartitionGroups = part.CopartitionGroups.ConvertAll(group => new StreamsGroupTopologyValue.CopartitionGroup
-                {
-                    SourceTopics = [.. group.SourceTopics],
-                    RepartitionSourceTopics = [.. group.RepartitionSourceTopics],
-                }),
-            })],
-    });
+        var subtopologies = sent.Subtopologies
+            .OrderBy(subtopology => subtopology.SubtopologyId.Length)
+            .ThenBy(subtopology => subtopology.SubtopologyId, StringComparer.Ordinal)
+            .Select(CopySubtopology);
+        return new Topology(new StreamsGroupTopologyValue { Epoch = sent.Epoch, Subtopologies = [.. subtopologies] });
+    }
 
     /// <summary>The source and repartition topics that a subtopology reads.</summary>
     public static IEnumerable<string> InputsOf(Subtopology part) =>
@@ -66,14 +60,37 @@ internal sealed class Topology
 
     /// <summary>Says why no cluster could run the topology.</summary>
     /// <returns>Null if it is valid.</returns>
-    public string? FindProblem() =>
-        Parts.Count > MaxSubtopologies ? $"A topology may have at most {MaxSubtopologies} subtopologies."
-        : _byId.Count < Parts.Count ? "Two subtopologies have the same id."
-        : Parts.Select(FindProblem).FirstOrDefault(problem => problem is not null) is { } found ? found
-        : Parts.SelectMany(part => part.RepartitionSourceTopics).Select(topic => topic.Name).Except(SizeRepartitionTopics(_ => 1).Keys)
-            .FirstOrDefault() is { } unsized
-            ? $"The repartition topic {unsized} has no partition count to take over: nothing that comes from a source topic is written to it."
-        : null;
+    public string? FindProblem()
+    {
+        if (Parts.Count > MaxSubtopologies)
+        {
+            return $"A topology may have at most {MaxSubtopologies} subtopologies.";
+        }
+
+        if (_byId.Count < Parts.Count)
+        {
+            return "Two subtopologies have the same id.";
+        }
+
+        foreach (var subtopology in Parts)
+        {
+            if (FindProblem(subtopology) is { } problem)
+            {
+                return problem;
+            }
+        }
+
+        var sizes = SizeRepartitionTopics(_ => 1);
+        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics))
+        {
+            if (!sizes.ContainsKey(topic.Name))
+            {
+                return $"The repartition topic {topic.Name} has no partition count to take over: nothing that comes from a source topic is written to it.";
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// The partition counts of the repartition topics, before copartitioning. A topic without a count of its own gets the largest among the inputs
@@ -83,38 +100,94 @@ internal sealed class Topology
     public Dictionary<string, int> SizeRepartitionTopics(Func<string, int> partitionsOf)
     {
         var sizes = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (var topic in Parts.SelectMany(part => part.RepartitionSourceTopics).Where(topic => topic.Partitions > 0))
+        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics).Where(topic => topic.Partitions > 0))
         {
             sizes[topic.Name] = topic.Partitions;
         }
 
-        int WidthOf(Subtopology writer) => writer.SourceTopics.Select(partitionsOf)
-            .Concat(writer.RepartitionSourceTopics.Select(topic => sizes.GetValueOrDefault(topic.Name))).Max();
-        var open = Parts.SelectMany(part => part.RepartitionSinkTopics.Select(topic => (topic, part)))
-            .GroupBy(pair => pair.topic, pair => pair.part, StringComparer.Ordinal).Where(writers => !sizes.ContainsKey(writers.Key)).ToList();
+        var writersByUnsizedTopic = Parts
+            .SelectMany(writer => writer.RepartitionSinkTopics.Select(topic => (topic, writer)))
+            .GroupBy(pair => pair.topic, pair => pair.writer, StringComparer.Ordinal)
+            .Where(writers => !sizes.ContainsKey(writers.Key))
+            .ToList();
+
         // A pass sizes the topics of which a writer has an input of known size, and so may make the next pass possible.
-        int sized;
+        int sizedCount;
         do
         {
-            sized = open.RemoveAll(writers => writers.Max(WidthOf) is > 0 and var width && sizes.TryAdd(writers.Key, width));
+            sizedCount = writersByUnsizedTopic.RemoveAll(TrySizeTopic);
         }
-        while (sized > 0);
+        while (sizedCount > 0);
         return sizes;
+
+        bool TrySizeTopic(IGrouping<string, Subtopology> writers)
+        {
+            var partitionCount = writers.Max(GetMaxInputPartitions);
+            return partitionCount > 0 && sizes.TryAdd(writers.Key, partitionCount);
+        }
+
+        int GetMaxInputPartitions(Subtopology writer)
+        {
+            var repartitionCounts = writer.RepartitionSourceTopics.Select(topic => sizes.GetValueOrDefault(topic.Name));
+            return writer.SourceTopics.Select(partitionsOf).Concat(repartitionCounts).Max();
+        }
     }
 
-    private static string? FindProblem(Subtopology part)
+    private static string? FindProblem(Subtopology subtopology)
     {
-        var topics = InputsOf(part).Concat(part.RepartitionSinkTopics).Concat(part.StateChangelogTopics.Select(topic => topic.Name)).ToList();
-        return topics.Find(TopicNames.IsInternal) is { } own ? $"The topology names {own}, which belongs to the brokers. Use another topic."
-            : topics.Find(topic => !TopicNames.IsValid(topic)) is { } wrong ? $"The topology names '{wrong}', which cannot be the name of a topic."
-            : !InputsOf(part).Any() ? $"Subtopology {part.SubtopologyId} reads no topic."
-            : part.StateChangelogTopics.Find(topic => topic.Partitions != 0) is { } sized
-                ? $"The changelog {sized.Name} asks for {sized.Partitions} partitions, but gets one for each task. Leave its count at 0."
-            : part.CopartitionGroups.Exists(group => group.SourceTopics.Exists(index => index < 0 || index >= part.SourceTopics.Count)
-                || group.RepartitionSourceTopics.Exists(index => index < 0 || index >= part.RepartitionSourceTopics.Count))
-                ? $"A copartition group of subtopology {part.SubtopologyId} refers to a topic that the subtopology does not read."
-            : null;
+        var topics = InputsOf(subtopology)
+            .Concat(subtopology.RepartitionSinkTopics)
+            .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))
+            .ToList();
+        if (topics.Find(TopicNames.IsInternal) is { } internalName)
+        {
+            return $"The topology names {internalName}, which belongs to the brokers. Use another topic.";
+        }
+
+        if (topics.Find(topic => !TopicNames.IsValid(topic)) is { } invalidName)
+        {
+            return $"The topology names '{invalidName}', which cannot be the name of a topic.";
+        }
+
+        if (!InputsOf(subtopology).Any())
+        {
+            return $"Subtopology {subtopology.SubtopologyId} reads no topic.";
+        }
+
+        if (subtopology.StateChangelogTopics.Find(topic => topic.Partitions != 0) is { } changelog)
+        {
+            return $"The changelog {changelog.Name} asks for {changelog.Partitions} partitions, but gets one for each task. Leave its count at 0.";
+        }
+
+        foreach (var group in subtopology.CopartitionGroups)
+        {
+            if (HasIndexOutOfRange(group.SourceTopics, subtopology.SourceTopics.Count)
+                || HasIndexOutOfRange(group.RepartitionSourceTopics, subtopology.RepartitionSourceTopics.Count))
+            {
+                return $"A copartition group of subtopology {subtopology.SubtopologyId} refers to a topic that the subtopology does not read.";
+            }
+        }
+
+        return null;
     }
+
+    private static bool HasIndexOutOfRange(List<short> indexes, int count) =>
+        indexes.Exists(index => index < 0 || index >= count);
+
+    private static Subtopology CopySubtopology(StreamsGroupHeartbeatRequest.Subtopology source) => new()
+    {
+        SubtopologyId = source.SubtopologyId,
+        SourceTopics = [.. source.SourceTopics],
+        StateChangelogTopics =
+            [.. source.StateChangelogTopics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(Copy)],
+        RepartitionSinkTopics = [.. source.RepartitionSinkTopics.Order(StringComparer.Ordinal)],
+        RepartitionSourceTopics = source.RepartitionSourceTopics.ConvertAll(Copy),
+        CopartitionGroups = source.CopartitionGroups.ConvertAll(group => new StreamsGroupTopologyValue.CopartitionGroup
+        {
+            SourceTopics = [.. group.SourceTopics],
+            RepartitionSourceTopics = [.. group.RepartitionSourceTopics],
+        }),
+    };
 
     private static TopicInfo Copy(StreamsGroupHeartbeatRequest.TopicInfo topic) => new()
     {
