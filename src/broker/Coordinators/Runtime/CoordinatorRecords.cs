@@ -4,14 +4,26 @@ using Milena.Storage;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>Coordinators' records as they lie in their topic: an int16 of the key's type or the value's version, then the message.</summary>
+/// <summary>Encodes and replays the records of coordinator topics.</summary>
+/// <remarks>
+/// <code>
+/// part    bytes 0-1        from byte 2
+/// key     type, int16      the key message, in version 0
+/// value   version, int16   the value message, in that version
+/// </code>
+/// </remarks>
 public static class CoordinatorRecords
 {
     /// <summary>One batch with what a step appends: its records, or the marker that ends a transaction.</summary>
-    public static byte[] ToBatch(CoordinatorEffects effects, long nowMs, CompressionCodec codec) =>
-        effects.Marker is { } marker && effects.Producer is { } producer
-            ? RecordBatchBuilder.BuildMarker(marker, nowMs, producer.Id, producer.Epoch)
-            : ToBatch(effects.Records, nowMs, codec, effects.Producer);
+    public static byte[] ToBatch(CoordinatorEffects effects, long nowMs, CompressionCodec codec)
+    {
+        if (effects.Marker is { } marker && effects.Producer is { } producer)
+        {
+            return RecordBatchBuilder.BuildMarker(marker, nowMs, producer.Id, producer.Epoch);
+        }
+
+        return ToBatch(effects.Records, nowMs, codec, effects.Producer);
+    }
 
     /// <summary>One batch: replayed as a whole or not at all.</summary>
     /// <param name="producer">In whose transaction they are; null outside of transactions.</param>
@@ -33,10 +45,17 @@ public static class CoordinatorRecords
         return builder.Build();
     }
 
-    // Keys of coordinator topics have only version 0. The prefix is the key's type.
-    internal static (byte[] Key, byte[]? Value) Encode(CoordinatorRecord record) => (
-        MessageBuffer.Encode(record.Key, 0, prefix: record.Key.KeyType),
-        record.Value is { } value ? MessageBuffer.Encode(value, record.ValueVersion, prefix: record.ValueVersion) : null);
+    internal static (byte[] Key, byte[]? Value) Encode(CoordinatorRecord record)
+    {
+        var key = MessageBuffer.Encode(record.Key, 0, prefix: record.Key.KeyType);
+        if (record.Value is null)
+        {
+            return (key, null);
+        }
+
+        var value = MessageBuffer.Encode(record.Value, record.ValueVersion, prefix: record.ValueVersion);
+        return (key, value);
+    }
 
     /// <summary>Replays a range of the log into a state machine.</summary>
     /// <param name="from">The first offset wanted.</param>
@@ -44,14 +63,14 @@ public static class CoordinatorRecords
     /// <returns>How many records there were.</returns>
     public static long Replay(Log log, long from, long toExclusive, ICoordinator coordinator)
     {
-        var records = 0L;
+        var recordCount = 0L;
         LogReplay.Run(
             log,
             from,
             toExclusive,
             (in RecordBatchHeader header, in RecordView record) =>
             {
-                records++;
+                recordCount++;
                 var key = record.Key.ToArray();
                 var value = record.HasValue ? record.Value.ToArray() : null;
                 var time = TimeOf(header.BaseTimestamp + record.TimestampDelta);
@@ -66,10 +85,10 @@ public static class CoordinatorRecords
             },
             (in RecordBatchHeader header, in EndTransactionMarker marker) =>
             {
-                records++;
+                recordCount++;
                 coordinator.ReplayMarker(new(header.ProducerId, header.ProducerEpoch), marker, TimeOf(header.BaseTimestamp));
             });
-        return records;
+        return recordCount;
     }
 
     private static DateTimeOffset TimeOf(long timestampMs) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, timestampMs));

@@ -27,9 +27,9 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
     {
         foreach (var (name, due) in changes)
         {
-            if (due is { } after)
+            if (due is { } delay)
             {
-                Start(name, after, now);
+                Start(name, delay, now);
             }
             else
             {
@@ -38,12 +38,14 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
         }
     }
 
-    private void Start(TimerName name, TimeSpan after, DateTimeOffset now)
+    private void Start(TimerName name, TimeSpan delay, DateTimeOffset now)
     {
         Cancel(name);
-        var first = TimeSpan.FromTicks(Math.Clamp(after.Ticks, 0, MaxDelay.Ticks));
-        var due = new Due(name, now + first, after - first);
-        _timers[name] = (due, time.CreateTimer(_ => coordinator.Tell(due, ActorRefs.NoSender), null, first, Timeout.InfiniteTimeSpan));
+        var firstDelay = TimeSpan.FromTicks(Math.Clamp(delay.Ticks, 0, MaxDelay.Ticks));
+        var due = new Due(name, now + firstDelay, delay - firstDelay);
+        var timer = time.CreateTimer(
+            _ => coordinator.Tell(due, ActorRefs.NoSender), state: null, firstDelay, Timeout.InfiniteTimeSpan);
+        _timers[name] = (due, timer);
     }
 
     private void Cancel(TimerName name)

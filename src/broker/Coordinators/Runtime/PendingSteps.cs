@@ -50,8 +50,15 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
     {
         foreach (var step in _waiting)
         {
-            if (step.Number > lastNumber) break;
-            step.IsCommitted |= step.Number >= firstNumber;
+            if (step.Number > lastNumber)
+            {
+                break;
+            }
+
+            if (step.Number >= firstNumber)
+            {
+                step.IsCommitted = true;
+            }
         }
 
         while (_waiting.TryPeek(out var next) && next.IsCommitted)

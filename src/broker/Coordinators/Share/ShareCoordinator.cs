@@ -35,7 +35,10 @@ public sealed class ShareCoordinator : ICoordinator
     public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
         _pruning.Written();
-        MalformedRecords += ShareRecords.TryReplay(key, value, _states) ? 0 : 1;
+        if (!ShareRecords.TryReplay(key, value, _states))
+        {
+            MalformedRecords++;
+        }
     }
 
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects) => _pruning.Loaded(effects);
@@ -45,47 +48,16 @@ public sealed class ShareCoordinator : ICoordinator
         var nowMs = now.ToUnixTimeMilliseconds();
         // The records of a step must fit into one batch. The sender retries the partitions that do not fit.
         var budget = new BatchBudget(_settings.MaxBatchBytes);
-        effects.Reply(request.ReplyTo, request.Request switch
+        IResponseMessage response = request.Request switch
         {
-            InitializeShareGroupStateRequest initialize => new InitializeShareGroupStateResponse
-            {
-                Results = initialize.Topics.ConvertAll(topic => new InitializeShareGroupStateResponse.InitializeStateResult
-                {
-                    TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(partition =>
-                        Initialize(new(initialize.GroupId, topic.TopicId, partition.Partition), partition, nowMs, effects, budget)),
-                }),
-            },
-            WriteShareGroupStateRequest write => new WriteShareGroupStateResponse
-            {
-                Results = write.Topics.ConvertAll(topic => new WriteShareGroupStateResponse.WriteStateResult
-                {
-                    TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(
-                        partition => Write(new(write.GroupId, topic.TopicId, partition.Partition), partition, nowMs, effects, budget)),
-                }),
-            },
-            DeleteShareGroupStateRequest delete => new DeleteShareGroupStateResponse
-            {
-                Results = delete.Topics.ConvertAll(topic => new DeleteShareGroupStateResponse.DeleteStateResult
-                {
-                    TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(
-                        partition => Delete(new(delete.GroupId, topic.TopicId, partition.Partition), effects, budget)),
-                }),
-            },
-            ReadShareGroupStateRequest read => new ReadShareGroupStateResponse
-            {
-                Results = read.Topics.ConvertAll(topic => new ReadShareGroupStateResponse.ReadStateResult
-                {
-                    TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(
-                        partition => Read(new(read.GroupId, topic.TopicId, partition.Partition), partition.LeaderEpoch, effects, budget)),
-                }),
-            },
+            InitializeShareGroupStateRequest initialize => HandleInitialize(initialize, nowMs, effects, budget),
+            WriteShareGroupStateRequest write => HandleWrite(write, nowMs, effects, budget),
+            DeleteShareGroupStateRequest delete => HandleDelete(delete, effects, budget),
+            ReadShareGroupStateRequest read => HandleRead(read, effects, budget),
             ReadShareGroupStateSummaryRequest summary => _responses.Summarize(summary),
             _ => throw new ArgumentException($"{request.Request.GetType().Name} is no affair of the share coordinator.", nameof(request)),
-        });
+        };
+        effects.Reply(request.ReplyTo, response);
     }
 
     /// <summary>Removes the states of deleted topics.</summary>
@@ -117,30 +89,118 @@ public sealed class ShareCoordinator : ICoordinator
     /// <summary>The state as text, one sorted line per share partition, for tests that compare two coordinators.</summary>
     public IReadOnlyList<string> Snapshot() => [.. _states.Select(state => $"{state.Key}: {state.Value}").Order(StringComparer.Ordinal)];
 
+    private InitializeShareGroupStateResponse HandleInitialize(
+        InitializeShareGroupStateRequest request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
+    {
+        var response = new InitializeShareGroupStateResponse();
+        foreach (var topic in request.Topics)
+        {
+            var result = new InitializeShareGroupStateResponse.InitializeStateResult { TopicId = topic.TopicId };
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
+                result.Partitions.Add(Initialize(id, partition, nowMs, effects, budget));
+            }
+
+            response.Results.Add(result);
+        }
+
+        return response;
+    }
+
+    private WriteShareGroupStateResponse HandleWrite(
+        WriteShareGroupStateRequest request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
+    {
+        var response = new WriteShareGroupStateResponse();
+        foreach (var topic in request.Topics)
+        {
+            var result = new WriteShareGroupStateResponse.WriteStateResult { TopicId = topic.TopicId };
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
+                result.Partitions.Add(Write(id, partition, nowMs, effects, budget));
+            }
+
+            response.Results.Add(result);
+        }
+
+        return response;
+    }
+
+    private DeleteShareGroupStateResponse HandleDelete(
+        DeleteShareGroupStateRequest request, CoordinatorEffects effects, BatchBudget budget)
+    {
+        var response = new DeleteShareGroupStateResponse();
+        foreach (var topic in request.Topics)
+        {
+            var result = new DeleteShareGroupStateResponse.DeleteStateResult { TopicId = topic.TopicId };
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
+                result.Partitions.Add(Delete(id, effects, budget));
+            }
+
+            response.Results.Add(result);
+        }
+
+        return response;
+    }
+
+    private ReadShareGroupStateResponse HandleRead(
+        ReadShareGroupStateRequest request, CoordinatorEffects effects, BatchBudget budget)
+    {
+        var response = new ReadShareGroupStateResponse();
+        foreach (var topic in request.Topics)
+        {
+            var result = new ReadShareGroupStateResponse.ReadStateResult { TopicId = topic.TopicId };
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
+                result.Partitions.Add(Read(id, partition.LeaderEpoch, effects, budget));
+            }
+
+            response.Results.Add(result);
+        }
+
+        return response;
+    }
+
     private InitializeShareGroupStateResponse.PartitionResult Initialize(
         in SharePartitionId id, InitializeShareGroupStateRequest.PartitionData request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
     {
         var current = _states.GetValueOrDefault(id);
         var (error, message) = ShareResponses.CheckPartition(id);
-        if (error == ErrorCode.None && current?.StateEpoch > request.StateEpoch)
+        if (error != ErrorCode.None)
+        {
+            return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
+        }
+
+        if (current is not null && current.StateEpoch > request.StateEpoch)
         {
             error = ErrorCode.FencedStateEpoch;
             message = $"The state has epoch {current.StateEpoch}, which is later than {request.StateEpoch}.";
         }
-        else if (error == ErrorCode.None && current is { StartOffset: >= 0 } && current.StateEpoch == request.StateEpoch)
+        else if (current is { StartOffset: >= 0 } && current.StateEpoch == request.StateEpoch)
         {
             // Ignore a late request: the group has made progress since. A reset would have a later epoch.
             return new() { Partition = id.Partition };
         }
-        else if (error == ErrorCode.None && !budget.Takes(id, 0))
+        else if (!budget.Takes(id, 0))
         {
             (error, message) = ShareResponses.TooMuch;
         }
-
-        if (error == ErrorCode.None)
+        else
         {
+            var snapshotEpoch = current is null ? 0 : current.SnapshotEpoch + 1;
             var state = new ShareState(
-                (current?.SnapshotEpoch ?? -1) + 1, request.StateEpoch, current?.LeaderEpoch ?? 0, request.StartOffset, 0, nowMs, nowMs, []);
+                snapshotEpoch,
+                request.StateEpoch,
+                current?.LeaderEpoch ?? 0,
+                request.StartOffset,
+                CompleteCount: 0,
+                CreatedMs: nowMs,
+                WrittenMs: nowMs,
+                Batches: []);
             _states[id] = state;
             Append(ShareRecords.Snapshot(id, state), effects);
         }
@@ -168,9 +228,17 @@ public sealed class ShareCoordinator : ICoordinator
             };
             // A new state epoch needs a snapshot: an update record has no state epoch, so a replay could not tell which updates precede the new
             // epoch.
-            var isSnapshot = next.Updates > _settings.UpdatesPerSnapshot || next.StateEpoch != state.StateEpoch;
-            _states[id] = next = isSnapshot ? next with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = nowMs, Updates = 0 } : next;
-            Append(isSnapshot ? ShareRecords.Snapshot(id, next) : ShareRecords.Update(id, next, batches), effects);
+            if (next.Updates > _settings.UpdatesPerSnapshot || next.StateEpoch != state.StateEpoch)
+            {
+                var snapshot = next with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = nowMs, Updates = 0 };
+                _states[id] = snapshot;
+                Append(ShareRecords.Snapshot(id, snapshot), effects);
+            }
+            else
+            {
+                _states[id] = next;
+                Append(ShareRecords.Update(id, next, batches), effects);
+            }
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -185,7 +253,8 @@ public sealed class ShareCoordinator : ICoordinator
             // Record the new leader epoch: the former leader must not write after the new leader has read.
             if (budget.Takes(id, 0))
             {
-                _states[id] = state = state.With(leaderEpoch, state.StartOffset, state.CompleteCount, []);
+                state = state.With(leaderEpoch, state.StartOffset, state.CompleteCount, []);
+                _states[id] = state;
                 Append(ShareRecords.Update(id, state, []), effects);
             }
             else
@@ -194,24 +263,25 @@ public sealed class ShareCoordinator : ICoordinator
             }
         }
 
-        return error != ErrorCode.None
-            ? new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message }
-            : new()
-            {
-                Partition = id.Partition,
-                StateEpoch = state!.StateEpoch,
-                StartOffset = state.StartOffset,
-                StateBatches =
-                [
-                    .. state.Batches.Select(batch => new ReadShareGroupStateResponse.StateBatch
-                    {
-                        FirstOffset = batch.First,
-                        LastOffset = batch.Last,
-                        DeliveryState = batch.State,
-                        DeliveryCount = batch.DeliveryCount
-                    }),
-                ],
-            };
+        if (error != ErrorCode.None)
+        {
+            return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
+        }
+
+        var batches = state!.Batches.Select(batch => new ReadShareGroupStateResponse.StateBatch
+        {
+            FirstOffset = batch.First,
+            LastOffset = batch.Last,
+            DeliveryState = batch.State,
+            DeliveryCount = batch.DeliveryCount
+        });
+        return new()
+        {
+            Partition = id.Partition,
+            StateEpoch = state.StateEpoch,
+            StartOffset = state.StartOffset,
+            StateBatches = [.. batches],
+        };
     }
 
     private DeleteShareGroupStateResponse.PartitionResult Delete(in SharePartitionId id, CoordinatorEffects effects, BatchBudget budget)
@@ -258,17 +328,17 @@ public sealed class ShareCoordinator : ICoordinator
     }
 
     /// <summary>What the batch of one step has space for, in bytes.</summary>
-    private sealed class BatchBudget(long left)
+    private sealed class BatchBudget(long remainingBytes)
     {
         public bool Takes(in SharePartitionId id, int batches)
         {
             var bytes = ShareRecords.MaxBytesOf(id, batches);
-            if (bytes > left)
+            if (bytes > remainingBytes)
             {
                 return false;
             }
 
-            left -= bytes;
+            remainingBytes -= bytes;
             return true;
         }
     }

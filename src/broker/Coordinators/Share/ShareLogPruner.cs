@@ -12,8 +12,13 @@ public sealed class ShareLogPruner(ReplicaHost replicas, MetadataStore metadata)
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
     {
         var prune = (PruneShareLog)call;
-        if (metadata.Current.FindTopic(TopicNames.ShareGroupState) is not { } topic
-            || replicas.Find(new TopicPartition(topic.Name, prune.Example.PartitionFor(topic.Partitions.Length))) is not { } replica)
+        if (metadata.Current.FindTopic(TopicNames.ShareGroupState) is not { } topic)
+        {
+            return;
+        }
+
+        var partition = new TopicPartition(topic.Name, prune.Example.PartitionFor(topic.Partitions.Length));
+        if (replicas.Find(partition) is not { } replica)
         {
             return;
         }

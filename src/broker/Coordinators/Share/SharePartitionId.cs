@@ -18,15 +18,21 @@ public readonly record struct SharePartitionId(string Group, Guid TopicId, int P
     public static bool TryParse(string key, out SharePartitionId id)
     {
         id = default;
-        var last = key.LastIndexOf(':');
-        var middle = last > 0 ? key.LastIndexOf(':', last - 1) : -1;
-        if (middle <= 0 || !int.TryParse(key.AsSpan(last + 1), out var partition) || partition < 0
-            || !Uuid.TryParse(key.AsSpan(middle + 1, last - middle - 1), out var topic))
+        var partitionColon = key.LastIndexOf(':');
+        var topicColon = partitionColon > 0 ? key.LastIndexOf(':', partitionColon - 1) : -1;
+        if (topicColon <= 0)
         {
             return false;
         }
 
-        id = new SharePartitionId(key[..middle], topic, partition);
+        var partitionText = key.AsSpan(partitionColon + 1);
+        var topicText = key.AsSpan(topicColon + 1, partitionColon - topicColon - 1);
+        if (!int.TryParse(partitionText, out var partition) || partition < 0 || !Uuid.TryParse(topicText, out var topic))
+        {
+            return false;
+        }
+
+        id = new SharePartitionId(key[..topicColon], topic, partition);
         return true;
     }
 }

@@ -83,7 +83,13 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
                     return;
                 }
 
-                states[id] = state = state with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = now.ToUnixTimeMilliseconds(), Updates = 0 };
+                state = state with
+                {
+                    SnapshotEpoch = state.SnapshotEpoch + 1,
+                    WrittenMs = now.ToUnixTimeMilliseconds(),
+                    Updates = 0,
+                };
+                states[id] = state;
                 effects.Append(ShareRecords.Snapshot(id, state));
                 _records++;
             }

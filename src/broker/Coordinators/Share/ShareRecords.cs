@@ -12,6 +12,9 @@ internal static class ShareRecords
     /// <summary>What a batch of states takes at most: two offsets, a state, a count and its tagged fields.</summary>
     private const int BytesPerBatch = 20;
 
+    private const long MaxBytesPerChar = 3;
+    private const int RecordOverheadBytes = 128;
+
     public static CoordinatorRecord Snapshot(in SharePartitionId id, ShareState state) => new(
         new ShareSnapshotKey { GroupId = id.Group, TopicId = id.TopicId, Partition = id.Partition },
         new ShareSnapshotValue
@@ -60,7 +63,8 @@ internal static class ShareRecords
         new(new ShareSnapshotKey { GroupId = id.Group, TopicId = id.TopicId, Partition = id.Partition }, Value: null);
 
     /// <summary>What a record takes at most.</summary>
-    public static long MaxBytesOf(in SharePartitionId id, int batches) => (3L * id.Group.Length) + 128 + ((long)batches * BytesPerBatch);
+    public static long MaxBytesOf(in SharePartitionId id, int batches) =>
+        (MaxBytesPerChar * id.Group.Length) + RecordOverheadBytes + ((long)batches * BytesPerBatch);
 
     /// <summary>Applies a record to the states.</summary>
     /// <returns>False for a record of another kind, or one that cannot be read.</returns>
@@ -90,12 +94,12 @@ internal static class ShareRecords
             return true;
         }
 
-        if (!RecordPrefix.TryReadValue(value, out ShareSnapshotValue? read))
+        if (!RecordPrefix.TryReadValue(value, out ShareSnapshotValue? snapshot))
         {
             return false;
         }
 
-        var batches = read.StateBatches.ConvertAll(
+        var batches = snapshot.StateBatches.ConvertAll(
             batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         if (!StateBatches.AreInOrder(batches))
         {
@@ -103,8 +107,8 @@ internal static class ShareRecords
         }
 
         states[id] = new ShareState(
-            read.SnapshotEpoch, read.StateEpoch, read.LeaderEpoch, read.StartOffset, read.DeliveryCompleteCount, read.CreateTimestamp,
-            read.WriteTimestamp, batches);
+            snapshot.SnapshotEpoch, snapshot.StateEpoch, snapshot.LeaderEpoch, snapshot.StartOffset, snapshot.DeliveryCompleteCount, snapshot.CreateTimestamp,
+            snapshot.WriteTimestamp, batches);
         return true;
     }
 
@@ -115,12 +119,12 @@ internal static class ShareRecords
             return true;
         }
 
-        if (!RecordPrefix.TryReadValue(value, out ShareUpdateValue? read))
+        if (!RecordPrefix.TryReadValue(value, out ShareUpdateValue? update))
         {
             return false;
         }
 
-        var batches = read.StateBatches.ConvertAll(
+        var batches = update.StateBatches.ConvertAll(
             batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         // An update whose snapshot was pruned belongs to a state that was deleted.
         if (!StateBatches.AreInOrder(batches) || !states.TryGetValue(id, out var state))
@@ -128,7 +132,7 @@ internal static class ShareRecords
             return false;
         }
 
-        states[id] = state.With(read.LeaderEpoch, read.StartOffset, read.DeliveryCompleteCount, batches);
+        states[id] = state.With(update.LeaderEpoch, update.StartOffset, update.DeliveryCompleteCount, batches);
         return true;
     }
 }

@@ -14,29 +14,68 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
 
     private static (ErrorCode Error, string? Message) NoError => (ErrorCode.None, null);
 
-    public static (ErrorCode Error, string? Message) CheckPartition(in SharePartitionId id) =>
-        id.TopicId == Guid.Empty ? (ErrorCode.InvalidRequest, "The topic has no id.")
-        : id.Partition < 0 ? (ErrorCode.InvalidRequest, $"There is no partition {id.Partition}.")
-        : NoError;
+    public static (ErrorCode Error, string? Message) CheckPartition(in SharePartitionId id)
+    {
+        if (id.TopicId == Guid.Empty)
+        {
+            return (ErrorCode.InvalidRequest, "The topic has no id.");
+        }
+
+        if (id.Partition < 0)
+        {
+            return (ErrorCode.InvalidRequest, $"There is no partition {id.Partition}.");
+        }
+
+        return NoError;
+    }
 
     /// <summary>Whether a partition's leader may read the state.</summary>
-    public static (ErrorCode Error, string? Message) CheckReader(in SharePartitionId id, ShareState? state, int leaderEpoch) =>
-        CheckPartition(id) is { Error: not ErrorCode.None } error ? error
-        : state is null
-            ? (ErrorCode.InvalidRequest,
-                "The share partition has no state. Its group's coordinator makes one when the group subscribes to the topic.")
-        : state.LeaderEpoch > leaderEpoch
-            ? (ErrorCode.FencedLeaderEpoch, $"A leader of epoch {state.LeaderEpoch} has read the state, which is later than {leaderEpoch}.")
-        : NoError;
+    public static (ErrorCode Error, string? Message) CheckReader(in SharePartitionId id, ShareState? state, int leaderEpoch)
+    {
+        var result = CheckPartition(id);
+        if (result.Error != ErrorCode.None)
+        {
+            return result;
+        }
+
+        if (state is null)
+        {
+            return (ErrorCode.InvalidRequest,
+                "The share partition has no state. Its group's coordinator makes one when the group subscribes to the topic.");
+        }
+
+        if (state.LeaderEpoch > leaderEpoch)
+        {
+            return (ErrorCode.FencedLeaderEpoch,
+                $"A leader of epoch {state.LeaderEpoch} has read the state, which is later than {leaderEpoch}.");
+        }
+
+        return NoError;
+    }
 
     public static (ErrorCode Error, string? Message) Check(
-        in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData request, IReadOnlyList<StateBatch> batches) =>
-        CheckReader(id, state, request.LeaderEpoch) is { Error: not ErrorCode.None } error ? error
-        : state!.StateEpoch > request.StateEpoch
-            ? (ErrorCode.FencedStateEpoch, $"The state has epoch {state.StateEpoch}, which is later than {request.StateEpoch}.")
-        : !StateBatches.AreInOrder(batches)
-            ? (ErrorCode.InvalidRequest, "The state batches are not in the order of their offsets, or name a state that is not written down.")
-        : NoError;
+        in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData request, IReadOnlyList<StateBatch> batches)
+    {
+        var result = CheckReader(id, state, request.LeaderEpoch);
+        if (result.Error != ErrorCode.None)
+        {
+            return result;
+        }
+
+        if (state!.StateEpoch > request.StateEpoch)
+        {
+            return (ErrorCode.FencedStateEpoch,
+                $"The state has epoch {state.StateEpoch}, which is later than {request.StateEpoch}.");
+        }
+
+        if (!StateBatches.AreInOrder(batches))
+        {
+            return (ErrorCode.InvalidRequest,
+                "The state batches are not in the order of their offsets, or name a state that is not written down.");
+        }
+
+        return NoError;
+    }
 
     /// <summary>Reports a group's progress to administrators. A partition that the group has not started is no error.</summary>
     public ReadShareGroupStateSummaryResponse Summarize(ReadShareGroupStateSummaryRequest request) => new()

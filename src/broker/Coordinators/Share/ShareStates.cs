@@ -14,9 +14,15 @@ public sealed class ShareStates(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Null while the state topic does not exist.</summary>
-    public TopicPartition? PartitionOf(in SharePartitionId id) => metadata.Current.FindTopic(TopicNames.ShareGroupState) is { } topic
-        ? new TopicPartition(topic.Name, id.PartitionFor(topic.Partitions.Length))
-        : null;
+    public TopicPartition? PartitionOf(in SharePartitionId id)
+    {
+        if (metadata.Current.FindTopic(TopicNames.ShareGroupState) is not { } topic)
+        {
+            return null;
+        }
+
+        return new TopicPartition(topic.Name, id.PartitionFor(topic.Partitions.Length));
+    }
 
     /// <summary>Asks the coordinator of one share partition.</summary>
     /// <param name="request">About that share partition alone.</param>
@@ -27,8 +33,13 @@ public sealed class ShareStates(
     {
         if (PartitionOf(id) is not { } partition)
         {
-            var made = await makeTopic().ConfigureAwait(false);
-            return CoordinatorResult.Failed(made == ErrorCode.None ? ErrorCode.CoordinatorLoadInProgress : ErrorCode.CoordinatorNotAvailable);
+            var creationError = await makeTopic().ConfigureAwait(false);
+            if (creationError != ErrorCode.None)
+            {
+                return CoordinatorResult.Failed(ErrorCode.CoordinatorNotAvailable);
+            }
+
+            return CoordinatorResult.Failed(ErrorCode.CoordinatorLoadInProgress);
         }
 
         var leader = metadata.Current.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader;
@@ -38,15 +49,15 @@ public sealed class ShareStates(
             return await coordinators.RequestAsync(partition, request, version, "", "").ConfigureAwait(false);
         }
 
-        if (leader is not >= 0)
+        if (leader is null or < 0)
         {
             return CoordinatorResult.Failed(ErrorCode.CoordinatorNotAvailable);
         }
 
         try
         {
-            return new CoordinatorResult(
-                ErrorCode.None, await others.RequestAsync(leader.Value, request, Timeout, cancellation).ConfigureAwait(false));
+            var response = await others.RequestAsync(leader.Value, request, Timeout, cancellation).ConfigureAwait(false);
+            return new CoordinatorResult(ErrorCode.None, response);
         }
         catch (Exception e) when (BrokerRequests.IsNoResponse(e))
         {

@@ -24,16 +24,16 @@ public static class StateBatches
     /// <summary>Checks that a list from a request or a record is sorted, does not overlap and has valid values.</summary>
     public static bool AreInOrder(IReadOnlyList<StateBatch> batches)
     {
-        var next = 0L;
+        var nextOffset = 0L;
         foreach (var batch in batches)
         {
-            if (batch.First < next || batch.Last < batch.First || batch.Last == long.MaxValue || batch.DeliveryCount < 0
-                || !DeliveryStates.IsKnown(batch.State))
+            var hasValidRange = batch.First >= nextOffset && batch.Last >= batch.First && batch.Last != long.MaxValue;
+            if (!hasValidRange || batch.DeliveryCount < 0 || !DeliveryStates.IsKnown(batch.State))
             {
                 return false;
             }
 
-            next = batch.Last + 1;
+            nextOffset = batch.Last + 1;
         }
 
         return true;
@@ -44,41 +44,44 @@ public static class StateBatches
     {
         var merged = new List<StateBatch>(older.Count + newer.Count);
         var index = 0;
-        // What is left of the older batch at hand.
-        var rest = older.Count > 0 ? older[0] : default;
+        // The part of older[index] that is not merged yet.
+        var remainder = older.Count > 0 ? older[0] : default;
         foreach (var batch in newer)
         {
-            while (index < older.Count && rest.First < batch.First)
+            while (index < older.Count && remainder.First < batch.First)
             {
-                Add(merged, rest with { Last = Math.Min(rest.Last, batch.First - 1) }, startOffset);
-                Skip(batch.First);
+                Add(merged, remainder with { Last = Math.Min(remainder.Last, batch.First - 1) }, startOffset);
+                AdvanceOlderTo(batch.First);
             }
 
             Add(merged, batch, startOffset);
-            while (index < older.Count && rest.First <= batch.Last)
+            while (index < older.Count && remainder.First <= batch.Last)
             {
-                Skip(batch.Last + 1);
+                AdvanceOlderTo(batch.Last + 1);
             }
         }
 
         while (index < older.Count)
         {
-            Add(merged, rest, startOffset);
-            Skip(rest.Last + 1);
+            Add(merged, remainder, startOffset);
+            AdvanceOlderTo(remainder.Last + 1);
         }
 
         return merged;
 
         // Advances in the older batches to the given offset.
-        void Skip(long offset)
+        void AdvanceOlderTo(long offset)
         {
-            if (rest.Last >= offset)
+            if (remainder.Last >= offset)
             {
-                rest = rest with { First = offset };
+                remainder = remainder with { First = offset };
+                return;
             }
-            else if (++index < older.Count)
+
+            index++;
+            if (index < older.Count)
             {
-                rest = older[index];
+                remainder = older[index];
             }
         }
     }
@@ -91,8 +94,7 @@ public static class StateBatches
         }
 
         batch = batch with { First = Math.Max(batch.First, startOffset) };
-        if (batches is [.., var last] && last.Last + 1 == batch.First
-            && (last.State, last.DeliveryCount) == (batch.State, batch.DeliveryCount))
+        if (batches is [.., var last] && CanCoalesce(last, batch))
         {
             batches[^1] = last with { Last = batch.Last };
         }
@@ -101,4 +103,7 @@ public static class StateBatches
             batches.Add(batch);
         }
     }
+
+    private static bool CanCoalesce(StateBatch first, StateBatch second) =>
+        first.Last + 1 == second.First && first.State == second.State && first.DeliveryCount == second.DeliveryCount;
 }

@@ -16,31 +16,57 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
             error = AddPartitions(transaction!, request, version, step);
         }
 
-        return TransactionResponses.Of(request, partition => error != ErrorCode.None || !request.VerifyOnly ? error
-            : transaction!.Status == TransactionStatus.Ongoing && transaction.Partitions.Contains(partition) ? ErrorCode.None
-            : ErrorCode.TransactionAbortable);
+        if (error == ErrorCode.None && request.VerifyOnly)
+        {
+            return TransactionResponses.Of(request, partition => VerifyPartition(transaction!, partition));
+        }
+
+        return TransactionResponses.Of(request, _ => error);
     }
 
-    private static ErrorCode Check(Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request) =>
-        transaction is null ? ErrorCode.InvalidProducerIdMapping
-        : transaction.IsEnding && transaction.NextProducerId != Transaction.NoProducerId && transaction.NextProducerId == request.ProducerId
-            ? ErrorCode.ConcurrentTransactions
-        : transaction.ProducerId != request.ProducerId ? ErrorCode.InvalidProducerIdMapping
-        : transaction.Epoch != request.ProducerEpoch ? ErrorCode.ProducerFenced
-        : transaction.IsEnding ? ErrorCode.ConcurrentTransactions
-        : ErrorCode.None;
+    private static ErrorCode VerifyPartition(Transaction transaction, TopicPartition partition)
+    {
+        var isAdded = transaction.Status == TransactionStatus.Ongoing && transaction.Partitions.Contains(partition);
+        return isAdded ? ErrorCode.None : ErrorCode.TransactionAbortable;
+    }
+
+    private static ErrorCode Check(
+        Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request)
+    {
+        if (transaction is null)
+        {
+            return ErrorCode.InvalidProducerIdMapping;
+        }
+
+        if (transaction.IsEnding && transaction.IsNextProducerId(request.ProducerId))
+        {
+            return ErrorCode.ConcurrentTransactions;
+        }
+
+        if (transaction.ProducerId != request.ProducerId)
+        {
+            return ErrorCode.InvalidProducerIdMapping;
+        }
+
+        if (transaction.Epoch != request.ProducerEpoch)
+        {
+            return ErrorCode.ProducerFenced;
+        }
+
+        return transaction.IsEnding ? ErrorCode.ConcurrentTransactions : ErrorCode.None;
+    }
 
     private ErrorCode AddPartitions(
         Transaction transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request, short version, in TransactionStep step)
     {
-        var added = request.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition)))
+        var newPartitions = request.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition)))
             .Where(partition => !transaction.Partitions.Contains(partition)).ToHashSet();
-        if (added.Count == 0)
+        if (newPartitions.Count == 0)
         {
             return ErrorCode.None;
         }
 
-        var bytes = transaction.PartitionBytes + added.Sum(partition => TransactionRecords.BytesOf(partition));
+        var bytes = transaction.PartitionBytes + newPartitions.Sum(partition => TransactionRecords.BytesOf(partition));
         if (bytes > settings.MaxBatchBytes / 2)
         {
             // The record of the transaction would not fit into a batch.
@@ -55,7 +81,7 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
             transaction.Deadline = step.Now.AddMilliseconds(transaction.TimeoutMs);
         }
 
-        transaction.Partitions.UnionWith(added);
+        transaction.Partitions.UnionWith(newPartitions);
         transaction.PartitionBytes = bytes;
         step.Record(transaction);
         return ErrorCode.None;

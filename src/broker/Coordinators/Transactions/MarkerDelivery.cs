@@ -51,16 +51,17 @@ public sealed partial class MarkerDelivery(
 
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
     {
-        var end = (WriteMarkers)call;
-        var open = end.Partitions.ToHashSet();
-        var began = time.GetTimestamp();
-        for (var pause = MinBackoff; ; pause = pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff)
+        var markers = (WriteMarkers)call;
+        var remaining = markers.Partitions.ToHashSet();
+        var startedAt = time.GetTimestamp();
+        var backoff = MinBackoff;
+        while (true)
         {
             var image = metadata.Current;
             // A deleted topic needs no marker.
-            open.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
-            var byLeader = open.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
-            var writes = byLeader.Select(leader => WriteAsync(leader.Key, end, leaderEpoch, [.. leader]));
+            remaining.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
+            var byLeader = remaining.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
+            var writes = byLeader.Select(leader => WriteAsync(leader.Key, markers, leaderEpoch, [.. leader]));
             var results = await Task.WhenAll(writes).ConfigureAwait(false);
             var undelivered = results.SelectMany(result => result).ToList();
             if (undelivered.Count == 0)
@@ -68,9 +69,10 @@ public sealed partial class MarkerDelivery(
                 return;
             }
 
-            open = [.. undelivered.Select(marker => marker.Partition)];
-            Retrying(log, ChooseLogLevel(began), end.ProducerId, undelivered.Count, undelivered[0].Partition, undelivered[0].Reason);
-            await Task.Delay(pause, time, dropped).ConfigureAwait(false);
+            remaining = [.. undelivered.Select(marker => marker.Partition)];
+            Retrying(log, ChooseLogLevel(startedAt), markers.ProducerId, undelivered.Count, undelivered[0].Partition, undelivered[0].Reason);
+            await Task.Delay(backoff, time, dropped).ConfigureAwait(false);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 
@@ -89,7 +91,7 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    private async Task<IEnumerable<Undelivered>> WriteAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<IEnumerable<Undelivered>> WriteAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         if (leader == NoLeader)
         {
@@ -98,14 +100,15 @@ public sealed partial class MarkerDelivery(
 
         if (leader == brokerId)
         {
-            var marker = new EndTransactionMarker(end.Commit ? ControlRecordType.Commit : ControlRecordType.Abort, coordinatorEpoch);
-            var writes = partitions.Select(partition => own.WriteAsync(partition, new(end.ProducerId, end.Epoch), marker, end.Version));
+            var markerType = markers.Commit ? ControlRecordType.Commit : ControlRecordType.Abort;
+            var marker = new EndTransactionMarker(markerType, coordinatorEpoch);
+            var writes = partitions.Select(partition => own.WriteAsync(partition, new(markers.ProducerId, markers.Epoch), marker, markers.Version));
             return FindUndelivered(leader, partitions, await Task.WhenAll(writes).ConfigureAwait(false));
         }
 
         try
         {
-            var errors = await RequestAsync(leader, end, coordinatorEpoch, partitions).ConfigureAwait(false);
+            var errors = await RequestAsync(leader, markers, coordinatorEpoch, partitions).ConfigureAwait(false);
             return FindUndelivered(leader, partitions, errors);
         }
         catch (Exception error)
@@ -126,39 +129,28 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <returns>The error of each partition, in their order.</returns>
-    private async Task<ErrorCode[]> RequestAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<ErrorCode[]> RequestAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
-        var parcel = new MarkerBatch(
-            new()
+        var topics = partitions
+            .GroupBy(partition => partition.Topic)
+            .Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
             {
-                ProducerId = end.ProducerId,
-                ProducerEpoch = end.Epoch,
-                TransactionResult = end.Commit,
-                CoordinatorEpoch = coordinatorEpoch,
-                TransactionVersion = (sbyte)end.Version,
-                Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
-                {
-                    Name = topic.Key,
-                    PartitionIndexes = [.. topic.Select(partition => partition.Partition)]
-                })],
-            },
-            new(TaskCreationOptions.RunContinuationsAsynchronously));
-        lock (_gate)
+                Name = topic.Key,
+                PartitionIndexes = [.. topic.Select(partition => partition.Partition)]
+            });
+        var marker = new WriteTxnMarkersRequest.WritableTxnMarker
         {
-            if (!_routes.TryGetValue(leader, out var route))
-            {
-                _routes.Add(leader, route = new Route());
-            }
+            ProducerId = markers.ProducerId,
+            ProducerEpoch = markers.Epoch,
+            TransactionResult = markers.Commit,
+            CoordinatorEpoch = coordinatorEpoch,
+            TransactionVersion = (sbyte)markers.Version,
+            Topics = [.. topics],
+        };
+        var batch = new MarkerBatch(marker, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        EnqueueBatch(leader, batch);
 
-            route.Queued.Add(parcel);
-            if (route.Requests < MaxRequests)
-            {
-                route.Requests++;
-                _ = Task.Run(() => SendAsync(leader, route));
-            }
-        }
-
-        var result = await parcel.Result.Task.ConfigureAwait(false);
+        var result = await batch.Result.Task.ConfigureAwait(false);
         var errors = new Dictionary<TopicPartition, ErrorCode>();
         foreach (var topic in result?.Topics ?? [])
         {
@@ -171,29 +163,48 @@ public sealed partial class MarkerDelivery(
         return [.. partitions.Select(partition => errors.GetValueOrDefault(partition, ErrorCode.NetworkException))];
     }
 
+    private void EnqueueBatch(int leader, MarkerBatch batch)
+    {
+        lock (_gate)
+        {
+            if (!_routes.TryGetValue(leader, out var route))
+            {
+                route = new Route();
+                _routes.Add(leader, route);
+            }
+
+            route.Queued.Add(batch);
+            if (route.Requests < MaxRequests)
+            {
+                route.Requests++;
+                _ = Task.Run(() => SendAsync(leader, route));
+            }
+        }
+    }
+
     /// <summary>
-    /// Sends what is queued for a broker until there is nothing left. A parcel without a response goes back to its transaction, which looks for the
-    /// leaders again.
+    /// Sends the queued batches of a broker until none is left. A batch without a response fails, and its transaction
+    /// looks up the leaders again.
     /// </summary>
     private async Task SendAsync(int leader, Route route)
     {
-        while (TakeQueued(route) is { } parcels)
+        while (TakeQueued(route) is { } batches)
         {
             WriteTxnMarkersResponse? response;
             try
             {
-                var request = new WriteTxnMarkersRequest { Markers = [.. parcels.Select(parcel => parcel.Marker)] };
+                var request = new WriteTxnMarkersRequest { Markers = [.. batches.Select(batch => batch.Marker)] };
                 response = await others.RequestAsync(leader, request, Timeout, CancellationToken.None).ConfigureAwait(false);
             }
             catch (Exception error)
             {
-                parcels.ForEach(parcel => parcel.Result.SetException(error));
+                batches.ForEach(batch => batch.Result.SetException(error));
                 continue;
             }
 
-            foreach (var parcel in parcels)
+            foreach (var batch in batches)
             {
-                parcel.Result.SetResult(response?.Markers.Find(marker => marker.ProducerId == parcel.Marker.ProducerId));
+                batch.Result.SetResult(response?.Markers.Find(marker => marker.ProducerId == batch.Marker.ProducerId));
             }
         }
     }
@@ -215,7 +226,7 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    /// <summary>A partition that knows a later epoch of the producer has nothing open of this one.</summary>
+    /// <summary>A partition that knows a later producer epoch has no open transaction of this epoch.</summary>
     private static bool IsDone(ErrorCode error) => error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
 
     [LoggerMessage(Message = "The transaction of producer {ProducerId} lacks its marker in {Count} partitions, where read_committed consumers wait."

@@ -14,12 +14,19 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
     /// <summary>How long one attempt waits for the followers. Markers of other partitions may wait with it.</summary>
     private const int TimeoutMs = 5_000;
 
+    private const short AcksAll = -1;
+
     /// <param name="version">The transaction protocol version of the client.</param>
     /// <returns>None when the marker is committed.</returns>
-    public Task<ErrorCode> WriteAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version) =>
-        partition.Topic == TopicNames.ConsumerOffsets
-            ? QueryGroupsAsync(partition, producer, marker, version)
-            : AppendAsync(partition, producer, marker, version);
+    public Task<ErrorCode> WriteAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
+    {
+        if (partition.Topic == TopicNames.ConsumerOffsets)
+        {
+            return QueryGroupsAsync(partition, producer, marker, version);
+        }
+
+        return AppendAsync(partition, producer, marker, version);
+    }
 
     private async Task<ErrorCode> QueryGroupsAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker,
         short version)
@@ -39,9 +46,12 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
             ],
         };
         var result = await coordinators.RequestAsync(partition, request, apiVersion: 2, clientId: "", clientHost: "").ConfigureAwait(false);
-        return result.Response is WriteTxnMarkersResponse written ? written.Markers[0].Topics[0].Partitions[0].ErrorCode
-            : result.Error == ErrorCode.NotCoordinator ? ErrorCode.NotLeaderOrFollower
-            : result.Error;
+        if (result.Response is WriteTxnMarkersResponse response)
+        {
+            return response.Markers[0].Topics[0].Partitions[0].ErrorCode;
+        }
+
+        return result.Error == ErrorCode.NotCoordinator ? ErrorCode.NotLeaderOrFollower : result.Error;
     }
 
     private async Task<ErrorCode> AppendAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
@@ -61,8 +71,9 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         var completion = new AppendCompletion();
         var outcome = completion.Task;
         var entry = version >= TransactionRecords.BumpingVersion ? Log.EarlierEpoch : Log.AnyTransaction;
-        replica.Actor.Tell(
-            new ReplicaActor.Append(batch, -1, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry), ActorRefs.NoSender);
+        var append = new ReplicaActor.Append(
+            batch, AcksAll, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry);
+        replica.Actor.Tell(append, ActorRefs.NoSender);
         return (await outcome.ConfigureAwait(false)).Error;
     }
 }

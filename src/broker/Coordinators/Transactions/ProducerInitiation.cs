@@ -27,15 +27,16 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return Empty(transaction, request, step);
         }
 
-        var isKnown = request.ProducerId != Transaction.NoProducerId;
-        if (isKnown && Check(transaction, request) is var error and not ErrorCode.None)
+        var isRecovering = request.ProducerId != Transaction.NoProducerId;
+        if (isRecovering && !IsLatestProducer(transaction, request) && !IsRetry(transaction, request))
         {
-            return Reject(error);
+            // Only the latest producer of a transactional id may recover from an error (KIP-360).
+            return Reject(ErrorCode.ProducerFenced);
         }
 
         if (transaction.Status == TransactionStatus.Ongoing)
         {
-            if (isKnown)
+            if (isRecovering)
             {
                 // Do not fence: when the request is handled again, it must still count as that of the latest producer.
                 TransactionCompleter.AbortForSameProducer(transaction, step);
@@ -48,18 +49,19 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return null;
         }
 
-        if (isKnown && transaction.Epoch <= Transaction.LastEpochForClients
-            && (transaction.ProducerId != request.ProducerId || transaction.Epoch != request.ProducerEpoch))
+        if (isRecovering
+            && transaction.Epoch <= Transaction.LastEpochForClients
+            && !IsLatestProducer(transaction, request))
         {
             // The response to the same request was lost.
             return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
         }
 
         // A producer that recovers keeps its id, because its repeated request is recognised by that.
-        var isRetired = !isKnown && spareProducerId is { } spare && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
+        var isRetired = !isRecovering && spareProducerId is { } spare && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
         if (!transaction.IsUsedUp && !isRetired)
         {
-            transaction.PreviousProducerId = isKnown ? transaction.ProducerId : Transaction.NoProducerId;
+            transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
             transaction.Epoch++;
             return Empty(transaction, request, step);
         }
@@ -69,7 +71,7 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return Reject(ErrorCode.CoordinatorNotAvailable);
         }
 
-        transaction.PreviousProducerId = isKnown ? transaction.ProducerId : Transaction.NoProducerId;
+        transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
         transaction.ProducerId = spareProducerId.Value;
 
         // Applications that look for leftover transactions take epoch 0 for a transactional id that was never used.
@@ -77,16 +79,22 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         return Empty(transaction, request, step);
     }
 
-    /// <summary>Checks that a producer that recovers from an error is the latest producer of its transactional id (KIP-360).</summary>
-    private static ErrorCode Check(Transaction transaction, InitProducerIdRequest request)
+    private static bool IsLatestProducer(Transaction transaction, InitProducerIdRequest request) =>
+        transaction.ProducerId == request.ProducerId && transaction.Epoch == request.ProducerEpoch;
+
+    /// <summary>
+    /// The last epoch and its producer id identify a request that took effect, but whose response was lost. If another
+    /// producer has taken over since, there is no last epoch.
+    /// </summary>
+    private static bool IsRetry(Transaction transaction, InitProducerIdRequest request)
     {
-        var isLatest = transaction.ProducerId == request.ProducerId && transaction.Epoch == request.ProducerEpoch;
-        // The last epoch and its producer id identify a request that took effect, but whose response was lost. If another producer has taken over
-        // since, there is no last epoch.
-        var isRepeated = transaction.Status != TransactionStatus.Ongoing && transaction.LastEpoch == request.ProducerEpoch
-            && request.ProducerEpoch != Transaction.NoEpoch
-            && request.ProducerId == (transaction.Epoch == 0 ? transaction.PreviousProducerId : transaction.ProducerId);
-        return isLatest || isRepeated ? ErrorCode.None : ErrorCode.ProducerFenced;
+        if (transaction.Status == TransactionStatus.Ongoing || request.ProducerEpoch == Transaction.NoEpoch)
+        {
+            return false;
+        }
+
+        var lastProducerId = transaction.Epoch == 0 ? transaction.PreviousProducerId : transaction.ProducerId;
+        return request.ProducerEpoch == transaction.LastEpoch && request.ProducerId == lastProducerId;
     }
 
     private static InitProducerIdResponse Empty(Transaction transaction, InitProducerIdRequest request, in TransactionStep step)

@@ -23,9 +23,8 @@ internal sealed class Transaction(string id)
     public short Epoch { get; set; } = NoEpoch;
 
     /// <summary>
-    /// The producer id of <see cref="LastEpoch"/>, to recognise a request that is repeated because its response was lost. None for a producer that
-    /// has
-    /// just taken over.
+    /// The producer id of <see cref="LastEpoch"/>, to recognise a request that is repeated because its response was
+    /// lost. None for a producer that has just taken over.
     /// </summary>
     public long PreviousProducerId { get; set; } = NoProducerId;
 
@@ -43,12 +42,19 @@ internal sealed class Transaction(string id)
         {
             if (Epoch <= 0)
             {
-                return Epoch == 0 && PreviousProducerId != NoProducerId ? LastEpochForClients : NoEpoch;
+                var hasRolledOver = Epoch == 0 && PreviousProducerId != NoProducerId;
+                return hasRolledOver ? LastEpochForClients : NoEpoch;
             }
 
-            var isOfEnd = BumpsEpochs && Status is not (TransactionStatus.Empty or TransactionStatus.Ongoing)
-                && (Epoch <= LastEpochForClients || NextProducerId != NoProducerId);
-            return isOfEnd || PreviousProducerId == ProducerId ? (short)(Epoch - 1) : NoEpoch;
+            var isEndingOrEnded = Status is not (TransactionStatus.Empty or TransactionStatus.Ongoing);
+            var clientCanContinue = Epoch <= LastEpochForClients || NextProducerId != NoProducerId;
+            var wasBumpedAtEnd = BumpsEpochs && isEndingOrEnded && clientCanContinue;
+            if (wasBumpedAtEnd || PreviousProducerId == ProducerId)
+            {
+                return (short)(Epoch - 1);
+            }
+
+            return NoEpoch;
         }
     }
 
@@ -80,7 +86,10 @@ internal sealed class Transaction(string id)
 
     public bool IsEnding => Status is TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort;
 
+    /// <summary>Whether the epochs of this producer id are exhausted.</summary>
     public bool IsUsedUp => Epoch >= LastEpochForClients;
+
+    public bool IsNextProducerId(long producerId) => NextProducerId != NoProducerId && NextProducerId == producerId;
 
     public void Clear()
     {

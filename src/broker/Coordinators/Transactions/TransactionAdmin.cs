@@ -29,10 +29,15 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
         foreach (var transaction in transactions.Values)
         {
             var state = transaction.Status.ToString();
-            if ((states.Count == 0 || states.Contains(state))
-                && (producers.Count == 0 || producers.Contains(transaction.ProducerId))
-                && (request.DurationFilter < 0 || nowMs - transaction.StartMs > request.DurationFilter)
-                && pattern?.IsMatch(transaction.Id) != false)
+            var matchesState = states.Count == 0 || states.Contains(state);
+            var matchesProducer = producers.Count == 0 || producers.Contains(transaction.ProducerId);
+            var matchesDuration = request.DurationFilter < 0 || nowMs - transaction.StartMs > request.DurationFilter;
+            if (!matchesState || !matchesProducer || !matchesDuration)
+            {
+                continue;
+            }
+
+            if (pattern is null || pattern.IsMatch(transaction.Id))
             {
                 response.TransactionStates.Add(
                     new() { TransactionalId = transaction.Id, ProducerId = transaction.ProducerId, TransactionState = state });
@@ -42,14 +47,20 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
         return response;
     }
 
-    public DescribeTransactionsResponse Describe(DescribeTransactionsRequest request) => new()
-    {
-        TransactionStates = request.TransactionalIds.ConvertAll(id => transactions.TryGetValue(id, out var transaction)
-            ? Describe(transaction)
-            : new() { TransactionalId = id, ErrorCode = ErrorCode.TransactionalIdNotFound }),
-    };
+    public DescribeTransactionsResponse Describe(DescribeTransactionsRequest request) =>
+        new() { TransactionStates = request.TransactionalIds.ConvertAll(DescribeTransactionalId) };
 
-    private static DescribeTransactionsResponse.TransactionStateStruct Describe(Transaction transaction) => new()
+    private DescribeTransactionsResponse.TransactionStateStruct DescribeTransactionalId(string id)
+    {
+        if (!transactions.TryGetValue(id, out var transaction))
+        {
+            return new() { TransactionalId = id, ErrorCode = ErrorCode.TransactionalIdNotFound };
+        }
+
+        return DescribeTransaction(transaction);
+    }
+
+    private static DescribeTransactionsResponse.TransactionStateStruct DescribeTransaction(Transaction transaction) => new()
     {
         TransactionalId = transaction.Id,
         TransactionState = transaction.Status.ToString(),
@@ -77,12 +88,15 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
             return true;
         }
 
+        if (text.Length > MaxPatternLength)
+        {
+            return false;
+        }
+
         try
         {
-            pattern = text.Length <= MaxPatternLength
-                ? new Regex($"^(?:{text})\\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant)
-                : null;
-            return pattern is not null;
+            pattern = new Regex($"^(?:{text})\\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+            return true;
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {

@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// Ends transactions: at their client's wish (EndTxn, versions 0 to 5), because another producer takes over, or because their time is up.
+/// Ends transactions: on EndTxn (versions 0 to 5), when another producer takes over, or when they time out.
 /// </summary>
 /// <remarks>
 /// The first of two records decides whether a transaction is committed or aborted. Then the markers are written to its partitions, and the second
@@ -23,44 +23,51 @@ internal sealed class TransactionCompleter
             return Reject(ErrorCode.InvalidProducerIdMapping);
         }
 
-        var bumps = apiVersion >= BumpingRequest;
-        // A retry: the client missed the response that gave it a new epoch or, after the last epoch, a new producer id.
-        var isRepeated = bumps && transaction.BumpsEpochs && !transaction.IsEnding
-            && transaction.Status is not (TransactionStatus.Ongoing or TransactionStatus.Empty)
-            && (transaction.ProducerId == request.ProducerId
-                ? transaction.Epoch == request.ProducerEpoch + 1 && transaction.Epoch <= Transaction.LastEpochForClients
-                : transaction.PreviousProducerId == request.ProducerId && request.ProducerEpoch == Transaction.LastEpochForClients
-                    && transaction.Epoch == 0);
-        if (transaction.ProducerId != request.ProducerId && !isRepeated)
+        var bumpsEpoch = apiVersion >= BumpingRequest;
+        var bothBumpEpochs = bumpsEpoch && transaction.BumpsEpochs;
+        var isRetry = bothBumpEpochs && IsRetryAfterCompletion(transaction, request);
+        if (transaction.ProducerId != request.ProducerId && !isRetry)
         {
             // The client may already have its next producer id, and be ending the following transaction.
-            return Reject(transaction.IsEnding && transaction.NextProducerId == request.ProducerId && request.ProducerId != Transaction.NoProducerId
-                ? ErrorCode.ConcurrentTransactions
-                : ErrorCode.InvalidProducerIdMapping);
+            if (transaction.IsEnding && transaction.IsNextProducerId(request.ProducerId))
+            {
+                return Reject(ErrorCode.ConcurrentTransactions);
+            }
+
+            return Reject(ErrorCode.InvalidProducerIdMapping);
         }
 
-        if (transaction.Epoch != request.ProducerEpoch && !isRepeated)
+        if (transaction.Epoch != request.ProducerEpoch && !isRetry)
         {
             // While a transaction ends, its epoch is already raised. A request with the epoch before that is a retry.
-            return Reject(bumps && transaction.BumpsEpochs && transaction.IsEnding && transaction.Epoch == request.ProducerEpoch + 1
-                ? WhileEnding(transaction, request.Committed)
-                : ErrorCode.ProducerFenced);
+            if (bothBumpEpochs && transaction.IsEnding && transaction.Epoch == request.ProducerEpoch + 1)
+            {
+                return Reject(WhileEnding(transaction, request.Committed));
+            }
+
+            return Reject(ErrorCode.ProducerFenced);
         }
 
         switch (transaction.Status)
         {
             case TransactionStatus.Ongoing:
                 break;
+            case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort when bothBumpEpochs:
+                // The epoch was raised, so a request that carries the new epoch is about the client's next transaction.
+                return Reject(ErrorCode.ConcurrentTransactions);
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort:
-                // If the epoch was raised, a request that carries the new epoch is about the client's next transaction.
-                return Reject(bumps && transaction.BumpsEpochs ? ErrorCode.ConcurrentTransactions : WhileEnding(transaction, request.Committed));
-            case TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort when isRepeated || !bumps:
-                return request.Committed == (transaction.Status == TransactionStatus.CompleteCommit)
-                    ? Respond(transaction)
-                    : Reject(ErrorCode.InvalidTxnState);
+                return Reject(WhileEnding(transaction, request.Committed));
+            case TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort when isRetry || !bumpsEpoch:
+                var wasCommitted = transaction.Status == TransactionStatus.CompleteCommit;
+                if (request.Committed != wasCommitted)
+                {
+                    return Reject(ErrorCode.InvalidTxnState);
+                }
+
+                return Respond(transaction);
             default:
                 // Clients of protocol version 2 may abort a transaction that never began, and rely on getting a new epoch.
-                if (!bumps || request.Committed)
+                if (!bumpsEpoch || request.Committed)
                 {
                     return Reject(ErrorCode.InvalidTxnState);
                 }
@@ -69,12 +76,12 @@ internal sealed class TransactionCompleter
                 break;
         }
 
-        if (bumps && transaction.IsUsedUp && spareProducerId is null)
+        if (bumpsEpoch && transaction.IsUsedUp && spareProducerId is null)
         {
             return Reject(ErrorCode.CoordinatorNotAvailable);
         }
 
-        transaction.Version = bumps ? TransactionRecords.BumpingVersion : (short)0;
+        transaction.Version = bumpsEpoch ? TransactionRecords.BumpingVersion : (short)0;
         Begin(transaction, request.Committed, spareProducerId, step);
         return Respond(transaction);
     }
@@ -83,7 +90,7 @@ internal sealed class TransactionCompleter
     public static void Fence(Transaction transaction, in TransactionStep step)
     {
         transaction.PreviousProducerId = Transaction.NoProducerId;
-        transaction.Epoch = (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
+        BumpEpoch(transaction);
         Begin(transaction, commit: false, spareProducerId: null, step);
     }
 
@@ -91,7 +98,12 @@ internal sealed class TransactionCompleter
     public static void AbortForSameProducer(Transaction transaction, in TransactionStep step)
     {
         transaction.PreviousProducerId = transaction.ProducerId;
-        transaction.Epoch = transaction.BumpsEpochs ? transaction.Epoch : (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
+        if (!transaction.BumpsEpochs)
+        {
+            // In protocol version 2, the abort itself raises the epoch.
+            BumpEpoch(transaction);
+        }
+
         Begin(transaction, commit: false, spareProducerId: null, step);
     }
 
@@ -103,18 +115,43 @@ internal sealed class TransactionCompleter
     /// <summary>Completes a transaction whose markers are all written.</summary>
     public static void Complete(Transaction transaction, in TransactionStep step)
     {
-        transaction.Status = transaction.Status == TransactionStatus.PrepareCommit
-            ? TransactionStatus.CompleteCommit
-            : TransactionStatus.CompleteAbort;
+        var isCommit = transaction.Status == TransactionStatus.PrepareCommit;
+        transaction.Status = isCommit ? TransactionStatus.CompleteCommit : TransactionStatus.CompleteAbort;
         transaction.Clear();
         if (transaction.NextProducerId != Transaction.NoProducerId)
         {
-            (transaction.PreviousProducerId, transaction.ProducerId, transaction.Epoch) = (transaction.ProducerId, transaction.NextProducerId, 0);
+            transaction.PreviousProducerId = transaction.ProducerId;
+            transaction.ProducerId = transaction.NextProducerId;
+            transaction.Epoch = 0;
             transaction.NextProducerId = Transaction.NoProducerId;
         }
 
         step.Record(transaction);
     }
+
+    /// <summary>
+    /// Whether the client missed the response that gave it a new epoch or, after the last epoch, a new producer id.
+    /// </summary>
+    private static bool IsRetryAfterCompletion(Transaction transaction, EndTxnRequest request)
+    {
+        if (transaction.Status is not (TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort))
+        {
+            return false;
+        }
+
+        if (transaction.ProducerId == request.ProducerId)
+        {
+            return transaction.Epoch == request.ProducerEpoch + 1
+                && transaction.Epoch <= Transaction.LastEpochForClients;
+        }
+
+        return transaction.PreviousProducerId == request.ProducerId
+            && request.ProducerEpoch == Transaction.LastEpochForClients
+            && transaction.Epoch == 0;
+    }
+
+    private static void BumpEpoch(Transaction transaction) =>
+        transaction.Epoch = (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
 
     private static void Begin(Transaction transaction, bool commit, long? spareProducerId, in TransactionStep step)
     {
@@ -126,7 +163,7 @@ internal sealed class TransactionCompleter
                 transaction.NextProducerId = next;
             }
 
-            transaction.Epoch = (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
+            BumpEpoch(transaction);
         }
 
         if (transaction.Partitions.Count == 0)
@@ -139,13 +176,22 @@ internal sealed class TransactionCompleter
         RequestMarkers(transaction, step);
     }
 
-    private static ErrorCode WhileEnding(Transaction transaction, bool commit) =>
-        commit == (transaction.Status == TransactionStatus.PrepareCommit) ? ErrorCode.ConcurrentTransactions : ErrorCode.InvalidTxnState;
+    private static ErrorCode WhileEnding(Transaction transaction, bool commit)
+    {
+        var isCommitting = transaction.Status == TransactionStatus.PrepareCommit;
+        return commit == isCommitting ? ErrorCode.ConcurrentTransactions : ErrorCode.InvalidTxnState;
+    }
 
     /// <summary>The response, with the producer id and epoch of the next transaction.</summary>
-    private static EndTxnResponse Respond(Transaction transaction) => transaction.NextProducerId == Transaction.NoProducerId
-        ? new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch }
-        : new() { ProducerId = transaction.NextProducerId, ProducerEpoch = 0 };
+    private static EndTxnResponse Respond(Transaction transaction)
+    {
+        if (transaction.NextProducerId != Transaction.NoProducerId)
+        {
+            return new() { ProducerId = transaction.NextProducerId, ProducerEpoch = 0 };
+        }
+
+        return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
+    }
 
     private static EndTxnResponse Reject(ErrorCode error) => new() { ErrorCode = error };
 }

@@ -91,10 +91,10 @@ public sealed class TransactionCoordinator : ICoordinator
                 Add(request, add, step);
                 break;
             case EndTxnRequest end:
-                effects.Reply(
-                    request.ReplyTo,
-                    TransactionCompleter.End(
-                        _transactions.GetValueOrDefault(end.TransactionalId), end, request.ApiVersion, request.SpareProducerId, step));
+                var transaction = _transactions.GetValueOrDefault(end.TransactionalId);
+                var response = TransactionCompleter.End(
+                    transaction, end, request.ApiVersion, request.SpareProducerId, step);
+                effects.Reply(request.ReplyTo, response);
                 break;
             case ListTransactionsRequest list:
                 effects.Reply(request.ReplyTo, _admin.List(list, step.WallTimeMs));
@@ -109,8 +109,8 @@ public sealed class TransactionCoordinator : ICoordinator
 
     public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var reported = (WriteMarkers)call;
-        var transaction = _transactions[reported.TransactionalId];
+        var markers = (WriteMarkers)call;
+        var transaction = _transactions[markers.TransactionalId];
         TransactionCompleter.Complete(transaction, StepAt(now, effects));
         effects.CancelTimer(TransactionTimers.WaitingOf(transaction.Id));
         HandleNext(transaction, now, effects);
@@ -163,13 +163,17 @@ public sealed class TransactionCoordinator : ICoordinator
         if (_transactions.TryGetValue(initiate.TransactionalId!, out var transaction) && transaction.IsEnding)
         {
             Wait(transaction, request, step);
+            return;
         }
-        else if (_initiation.Initiate(initiate, request.SpareProducerId, step) is { } response)
+
+        var response = _initiation.Initiate(initiate, request.SpareProducerId, step);
+        if (response is not null)
         {
             step.Effects.Reply(request.ReplyTo, response);
         }
         else
         {
+            // The open transaction of this id is being aborted first.
             Wait(transaction!, request, step);
         }
     }
@@ -195,11 +199,11 @@ public sealed class TransactionCoordinator : ICoordinator
     /// <summary>Handles a request for one transaction. The caller has split a request for several transactions.</summary>
     private void Add(in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
     {
-        var asked = add.Transactions[0];
-        var transaction = _transactions.GetValueOrDefault(asked.TransactionalId);
-        var result = _adding.Add(transaction, asked, request.ApiVersion >= BrokersAdd ? TransactionRecords.BumpingVersion : (short)0, step);
-        if (!asked.VerifyOnly && transaction is { IsEnding: true } && result.TopicResults.Exists(topic =>
-            topic.ResultsByPartition.Exists(partitionResult => partitionResult.PartitionErrorCode == ErrorCode.ConcurrentTransactions)))
+        var transactionRequest = add.Transactions[0];
+        var transaction = _transactions.GetValueOrDefault(transactionRequest.TransactionalId);
+        var version = request.ApiVersion >= BrokersAdd ? TransactionRecords.BumpingVersion : (short)0;
+        var result = _adding.Add(transaction, transactionRequest, version, step);
+        if (!transactionRequest.VerifyOnly && transaction is { IsEnding: true } && HasConcurrencyError(result))
         {
             // Wait instead of refusing: producers start the next transaction as soon as the commit is confirmed, which is before its markers are
             // written.
@@ -209,6 +213,10 @@ public sealed class TransactionCoordinator : ICoordinator
 
         step.Effects.Reply(request.ReplyTo, new AddPartitionsToTxnResponse { ResultsByTransaction = [result] });
     }
+
+    private static bool HasConcurrencyError(AddPartitionsToTxnResponse.AddPartitionsToTxnResult result) =>
+        result.TopicResults.Exists(topic => topic.ResultsByPartition.Exists(
+            partition => partition.PartitionErrorCode == ErrorCode.ConcurrentTransactions));
 
     /// <summary>Parks a request until the previous transaction of its id has ended.</summary>
     private static void Wait(Transaction transaction, in CoordinatorRequest request, in TransactionStep step)
@@ -251,8 +259,9 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         var now = step.Now;
         var bytes = 0L;
-        foreach (var transaction in _transactions.Values.Where(
-            transaction => transaction.Status == TransactionStatus.Ongoing && now >= transaction.Deadline))
+        var timedOut = _transactions.Values.Where(
+            transaction => transaction.Status == TransactionStatus.Ongoing && now >= transaction.Deadline);
+        foreach (var transaction in timedOut)
         {
             bytes += transaction.PartitionBytes + TransactionRecords.MaxBytesOf(transaction.Id);
             if (bytes > _settings.MaxBatchBytes)
@@ -269,11 +278,13 @@ public sealed class TransactionCoordinator : ICoordinator
 
     private void Expire(in TransactionStep step)
     {
-        var before = step.WallTimeMs - (long)_settings.IdExpiration.TotalMilliseconds;
+        var cutoffMs = step.WallTimeMs - (long)_settings.IdExpiration.TotalMilliseconds;
         var bytes = 0L;
-        foreach (var transaction in _transactions.Values
-            .Where(transaction => !transaction.IsEnding && transaction.Status != TransactionStatus.Ongoing && transaction.UpdateMs <= before)
-            .ToList())
+        var expired = _transactions.Values
+            .Where(transaction => !transaction.IsEnding && transaction.Status != TransactionStatus.Ongoing)
+            .Where(transaction => transaction.UpdateMs <= cutoffMs)
+            .ToList();
+        foreach (var transaction in expired)
         {
             bytes += TransactionRecords.MaxBytesOf(transaction.Id);
             if (bytes > _settings.MaxBatchBytes)

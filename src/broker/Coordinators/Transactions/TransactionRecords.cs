@@ -12,6 +12,9 @@ internal static class TransactionRecords
     public const short BumpingVersion = 2;
 
     private const short ValueVersion = 1;
+    private const long MaxBytesPerChar = 3;
+    private const int RecordOverheadBytes = 128;
+    private const int PartitionOverheadBytes = 16;
 
     public static CoordinatorRecord Of(Transaction transaction) => new(KeyOf(transaction.Id), new TransactionLogValue
     {
@@ -21,15 +24,7 @@ internal static class TransactionRecords
         ProducerEpoch = transaction.Epoch,
         TransactionTimeoutMs = transaction.TimeoutMs,
         TransactionStatus = (sbyte)transaction.Status,
-        TransactionPartitions = transaction.Status == TransactionStatus.Empty ? null :
-        [
-            .. transaction.Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .Select(topic => new TransactionLogValue.PartitionsSchema
-                {
-                    Topic = topic.Key,
-                    PartitionIds = [.. topic.Select(partition => partition.Partition).Order()]
-                }),
-        ],
+        TransactionPartitions = transaction.Status == TransactionStatus.Empty ? null : GroupPartitions(transaction),
         TransactionLastUpdateTimestampMs = transaction.UpdateMs,
         TransactionStartTimestampMs = transaction.StartMs,
         ClientTransactionVersion = transaction.Version,
@@ -38,10 +33,12 @@ internal static class TransactionRecords
     public static CoordinatorRecord Tombstone(string transactionalId) => new(KeyOf(transactionalId), Value: null);
 
     /// <summary>What a record without partitions takes at most.</summary>
-    public static long MaxBytesOf(string transactionalId) => (3L * transactionalId.Length) + 128;
+    public static long MaxBytesOf(string transactionalId) =>
+        (MaxBytesPerChar * transactionalId.Length) + RecordOverheadBytes;
 
     /// <summary>What a partition takes in a record at most.</summary>
-    public static long BytesOf(in TopicPartition partition) => (3L * partition.Topic.Length) + 16;
+    public static long BytesOf(in TopicPartition partition) =>
+        (MaxBytesPerChar * partition.Topic.Length) + PartitionOverheadBytes;
 
     /// <returns>False for a record of another kind, or one that cannot be read.</returns>
     public static bool TryRead(byte[] key, byte[]? value, out string id, out Transaction? transaction)
@@ -49,12 +46,12 @@ internal static class TransactionRecords
         id = "";
         transaction = null;
         if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != TransactionLogKey.ApiKey
-            || !TransactionLogKey.TryRead(keyBody, 0, out var read))
+            || !TransactionLogKey.TryRead(keyBody, 0, out var logKey))
         {
             return false;
         }
 
-        id = read.TransactionalId;
+        id = logKey.TransactionalId;
         if (value is null)
         {
             return true;
@@ -69,6 +66,17 @@ internal static class TransactionRecords
         transaction = ToTransaction(id, recorded);
         return true;
     }
+
+    private static List<TransactionLogValue.PartitionsSchema> GroupPartitions(Transaction transaction) =>
+        transaction.Partitions
+            .GroupBy(partition => partition.Topic)
+            .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+            .Select(topic => new TransactionLogValue.PartitionsSchema
+            {
+                Topic = topic.Key,
+                PartitionIds = [.. topic.Select(partition => partition.Partition).Order()]
+            })
+            .ToList();
 
     private static Transaction ToTransaction(string id, TransactionLogValue recorded)
     {

@@ -10,9 +10,9 @@ public static class TransactionResponses
     public static AddPartitionsToTxnResponse.AddPartitionsToTxnResult Of(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> errorOf)
     {
-        return new() { TransactionalId = asked.TransactionalId, TopicResults = asked.Topics.ConvertAll(OfTopic) };
+        return new() { TransactionalId = asked.TransactionalId, TopicResults = asked.Topics.ConvertAll(CreateTopicResult) };
 
-        AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult OfTopic(AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic) => new()
+        AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult CreateTopicResult(AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic) => new()
         {
             Name = topic.Name,
             ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult

@@ -9,7 +9,7 @@ internal readonly record struct TransactionStep(DateTimeOffset Now, DateTimeOffs
 {
     public long WallTimeMs => WallTime.ToUnixTimeMilliseconds();
 
-    /// <summary>Writes down what a transactional id has become.</summary>
+    /// <summary>Appends the current state of a transactional id, and sets its update time.</summary>
     public void Record(Transaction transaction)
     {
         transaction.UpdateMs = WallTimeMs;
