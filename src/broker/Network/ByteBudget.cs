@@ -100,7 +100,11 @@ public sealed class ByteBudget(long capacity)
         lock (_gate)
         {
             ChangeHeld(-bytes);
-            _isOverdrawn &= !overdrew;
+            if (overdrew)
+            {
+                _isOverdrawn = false;
+            }
+
             while (_begun.TryPeek(out var next) && TryGrantMore(next.Bytes, out var overdraws))
             {
                 _begun.Dequeue().Granted.SetResult(overdraws);
@@ -119,7 +123,8 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            return (_changed ??= new ChangeSignal()).Next();
+            _changed ??= new ChangeSignal();
+            return _changed.Next();
         }
     }
 

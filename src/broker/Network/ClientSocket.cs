@@ -74,7 +74,8 @@ internal sealed class ClientSocket : IClientSocket
         {
             var part = bytes[..Math.Min(bytes.Length, MaxSendBytes)];
             var sending = _onLoop?.SendAsync(part) ?? _socket.SendAsync(part, SocketFlags.None, CancellationToken.None);
-            bytes = bytes[(sending.IsCompletedSuccessfully ? sending.Result : await BlockedAsync(sending))..];
+            var sentBytes = sending.IsCompletedSuccessfully ? sending.Result : await BlockedAsync(sending);
+            bytes = bytes[sentBytes..];
         }
 
         if (!more)
@@ -85,8 +86,11 @@ internal sealed class ClientSocket : IClientSocket
 
     public bool CanSendFiles => _onLoop is not null;
 
-    public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length) =>
-        (LinuxSocket.SendFile(_socket.SafeHandle, file, position, length, out var sent), sent);
+    public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length)
+    {
+        var result = LinuxSocket.SendFile(_socket.SafeHandle, file, position, length, out var sentBytes);
+        return (result, sentBytes);
+    }
 
     public void Shutdown()
     {

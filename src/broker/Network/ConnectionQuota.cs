@@ -44,14 +44,21 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         var max = Volatile.Read(ref _limits).MaxNewPerSecond;
         lock (_gate)
         {
-            var now = time.GetElapsedTime(_startedAt).Ticks;
-            if (now / Second != _second)
+            var nowTicks = time.GetElapsedTime(_startedAt).Ticks;
+            if (nowTicks / Second != _second)
             {
-                _second = now / Second;
+                _second = nowTicks / Second;
                 _newInSecond = 0;
             }
 
-            return _newInSecond++ < max ? TimeSpan.Zero : TimeSpan.FromTicks(Second - (now % Second));
+            var isWithinLimit = _newInSecond < max;
+            _newInSecond++;
+            if (isWithinLimit)
+            {
+                return TimeSpan.Zero;
+            }
+
+            return TimeSpan.FromTicks(Second - (nowTicks % Second));
         }
     }
 
@@ -59,9 +66,13 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
     /// <returns>Null when the connection may come in (and <see cref="Leave"/> must follow), else why not.</returns>
     public string? TryEnter(string address, bool isBroker)
     {
-        if (!isBroker && takeOfAddress?.Invoke(address) > TimeSpan.Zero)
+        if (!isBroker && takeOfAddress is not null)
         {
-            return "this address has used up its quota of new connections (connection_creation_rate)";
+            var throttleTime = takeOfAddress(address);
+            if (throttleTime > TimeSpan.Zero)
+            {
+                return "this address has used up its quota of new connections (connection_creation_rate)";
+            }
         }
 
         var limits = Volatile.Read(ref _limits);
@@ -90,7 +101,8 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         lock (_gate)
         {
             _total--;
-            if (--_byAddress[address] == 0)
+            _byAddress[address]--;
+            if (_byAddress[address] == 0)
             {
                 _byAddress.Remove(address);
             }

@@ -23,8 +23,8 @@ public sealed class ConnectionThrottle(TimeProvider time)
         var end = time.GetTimestamp() + (long)(duration.TotalSeconds * time.TimestampFrequency);
         lock (_gate)
         {
-            var ends = _ends ??= [];
-            ends[apiKey] = Math.Max(end, ends.GetValueOrDefault(apiKey, end));
+            _ends ??= [];
+            _ends[apiKey] = Math.Max(end, _ends.GetValueOrDefault(apiKey, end));
         }
     }
 
@@ -41,7 +41,8 @@ public sealed class ConnectionThrottle(TimeProvider time)
         lock (_gate)
         {
             var end = apiKey is { } key ? ends.GetValueOrDefault(key, now) : ends.Values.Max();
-            return TimeSpan.FromMilliseconds(Math.Ceiling(time.GetElapsedTime(now, Math.Max(now, end)).TotalMilliseconds));
+            var remaining = time.GetElapsedTime(now, Math.Max(now, end));
+            return TimeSpan.FromMilliseconds(Math.Ceiling(remaining.TotalMilliseconds));
         }
     }
 }

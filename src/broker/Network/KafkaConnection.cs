@@ -67,19 +67,28 @@ internal sealed class KafkaConnection : IDisposable
     }
 
     /// <summary>How long the client has spent on the TLS handshake and login so far; zero once they are done, or if none is needed.</summary>
-    public TimeSpan Unknown => _isOpen && _client.Login is null or { IsDone: true } ? TimeSpan.Zero : _time.GetElapsedTime(_begun);
+    public TimeSpan Unknown
+    {
+        get
+        {
+            var isAuthenticated = _isOpen && _client.Login is null or { IsDone: true };
+            return isAuthenticated ? TimeSpan.Zero : _time.GetElapsedTime(_begun);
+        }
+    }
 
     /// <summary>How long the connection has been silent with no request in progress, or how long the client has read nothing of a response.</summary>
-    public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : _time.GetElapsedTime(Interlocked.Read(ref _lastActivity));
+    public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan Withholding => _arriving is { IsWaiting: false } ? _time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
+    public TimeSpan Withholding => _arriving is { IsWaiting: false } ? TimeSinceActivity : TimeSpan.Zero;
 
     /// <summary>Requests that were started and not served yet.</summary>
     public int Pending => Volatile.Read(ref _inFlight);
 
     /// <summary>The API of the oldest pending request. All later responses wait for it.</summary>
     public ApiKey OldestApiKey => _writer.AwaitedApiKey;
+
+    private TimeSpan TimeSinceActivity => _time.GetElapsedTime(Interlocked.Read(ref _lastActivity));
 
     /// <summary>Closes the connection for a routine reason, which is logged only at debug level.</summary>
     public void Close(string reason) => Close(reason, LogLevel.Debug);
@@ -90,9 +99,15 @@ internal sealed class KafkaConnection : IDisposable
         var writing = _writer.RunAsync(_responses.Reader, Finished);
         try
         {
-            if ((await OpenAsync() ?? await ReadRequestsAsync()) is { } reason)
+            var closeReason = await OpenAsync();
+            if (closeReason is null)
             {
-                Close(reason, LogLevel.Warning);
+                closeReason = await ReadRequestsAsync();
+            }
+
+            if (closeReason is not null)
+            {
+                Close(closeReason, LogLevel.Warning);
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException)
@@ -124,12 +139,12 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Delays a request while its client is throttled for exceeding a quota.</summary>
     private async ValueTask WhilePausedAsync()
     {
-        var left = _client.Throttle.GetTimeLeft();
-        while (left > TimeSpan.Zero && !_ending.Task.IsCompleted)
+        var remaining = _client.Throttle.GetTimeLeft();
+        while (remaining > TimeSpan.Zero && !_ending.Task.IsCompleted)
         {
-            await _ending.Task.WaitAsync(left, _time)
+            await _ending.Task.WaitAsync(remaining, _time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            left = _client.Throttle.GetTimeLeft();
+            remaining = _client.Throttle.GetTimeLeft();
             // The pause is reported as throttle time, not as time in the queue.
             _receivedAt = RecordActivity();
         }
@@ -181,21 +196,21 @@ internal sealed class KafkaConnection : IDisposable
         while (await _requests.HasAsync(sizeof(int)))
         {
             var size = _requests.TakeSize();
-            var unknown = _client.Login is { IsDone: false } login ? login : null;
-            if (unknown is { TakesBareTokens: true })
+            var pendingLogin = _client.Login is { IsDone: false } login ? login : null;
+            if (pendingLogin is { TakesBareTokens: true })
             {
-                if (await TakeTokenAsync(size, unknown) is { } wrongToken)
+                var loginError = await TakeTokenAsync(size, pendingLogin);
+                if (loginError is not null)
                 {
-                    return wrongToken;
+                    return loginError;
                 }
 
                 continue;
             }
 
-            if (RequestRules.RejectionReason(size,
-                unknown is null ? _settings.MaxRequestBytes : Math.Min(unknown.MaxRequestBytes, _settings.MaxRequestBytes)) is { } wrongSize)
+            if (RequestRules.RejectionReason(size, GetMaxRequestBytes(pendingLogin)) is { } sizeError)
             {
-                return wrongSize;
+                return sizeError;
             }
 
             if (!await _requests.HasAsync(sizeof(short)))
@@ -211,7 +226,7 @@ internal sealed class KafkaConnection : IDisposable
 
             var waitsForMemory = !_settings.IsForBrokers && RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
             await _connectionBudget.AcquireAsync(size);
-            var frame = new RequestFrame(size, _connectionBudget, _processBudget, waitsForMemory, isTrusted: unknown is null);
+            var frame = new RequestFrame(size, _connectionBudget, _processBudget, waitsForMemory, isTrusted: pendingLogin is null);
             var started = false;
             try
             {
@@ -244,14 +259,9 @@ internal sealed class KafkaConnection : IDisposable
                     await WhilePausedAsync();
                 }
 
-                context.ReceivedAt = _receivedAt;
-                // Count the request before it starts, or the connection could be closed as idle meanwhile.
-                Interlocked.Increment(ref _inFlight);
-                var response = request is null
-                    ? new ValueTask<IResponseMessage?>(_dispatcher.UnsupportedApiVersions())
-                    : _dispatcher.DispatchAsync(context, request);
+                var response = StartRequest(context, request);
                 started = true;
-                if (unknown is null)
+                if (pendingLogin is null)
                 {
                     await _responses.Writer.WriteAsync(new PendingResponse(context, response));
                 }
@@ -275,6 +285,31 @@ internal sealed class KafkaConnection : IDisposable
         }
 
         return null;
+    }
+
+    private int GetMaxRequestBytes(ClientLogin? pendingLogin)
+    {
+        if (pendingLogin is null)
+        {
+            return _settings.MaxRequestBytes;
+        }
+
+        return Math.Min(pendingLogin.MaxRequestBytes, _settings.MaxRequestBytes);
+    }
+
+    /// <param name="request">Null for an ApiVersions request of an unsupported version.</param>
+    private ValueTask<IResponseMessage?> StartRequest(RequestContext context, IRequestMessage? request)
+    {
+        context.ReceivedAt = _receivedAt;
+
+        // Count the request before it starts, or the connection could be closed as idle meanwhile.
+        Interlocked.Increment(ref _inFlight);
+        if (request is null)
+        {
+            return new ValueTask<IResponseMessage?>(_dispatcher.UnsupportedApiVersions());
+        }
+
+        return _dispatcher.DispatchAsync(context, request);
     }
 
     /// <summary>Serves a client that has not logged in, and waits: what the client may send next depends on this response.</summary>

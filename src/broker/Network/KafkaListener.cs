@@ -98,8 +98,12 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <summary>
     /// Starts accepting connections. Until then they wait in the listen backlog, so that clients get no responses from a half-started node.
     /// </summary>
-    public void Open() => _accepting = SupervisedLoop.Restarts((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
-        .WithBackoff(AcceptRetryInterval, AcceptRetryInterval, _time).RunAsync(AcceptAsync, _stopping.Token);
+    public void Open()
+    {
+        _accepting = SupervisedLoop.Restarts((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
+            .WithBackoff(AcceptRetryInterval, AcceptRetryInterval, _time)
+            .RunAsync(AcceptAsync, _stopping.Token);
+    }
 
     /// <summary>
     /// Stops accepting, closes all connections and waits for their requests. After a timeout it logs the unfinished ones and returns.
@@ -169,7 +173,8 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <returns>False when the node stops.</returns>
     private async ValueTask<bool> HasPlaceAsync()
     {
-        while (_quota.TakePlaceInSecond() is var wait && wait > TimeSpan.Zero)
+        var wait = _quota.TakePlaceInSecond();
+        while (wait > TimeSpan.Zero)
         {
             _rejections.SlowingDown();
             await Task.Delay(wait, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -177,6 +182,8 @@ public sealed class KafkaListener : IAsyncDisposable
             {
                 return false;
             }
+
+            wait = _quota.TakePlaceInSecond();
         }
 
         return true;
@@ -184,11 +191,13 @@ public sealed class KafkaListener : IAsyncDisposable
 
     private void Start(Socket accepted)
     {
-        if (Take(accepted) is not var (socket, loop))
+        var client = Take(accepted);
+        if (client is null)
         {
             return;
         }
 
+        var (socket, loop) = client.Value;
         var remote = socket.RemoteAddress;
         if (_quota.TryEnter(remote, _settings.IsForBrokers) is { } error)
         {
@@ -197,12 +206,15 @@ public sealed class KafkaListener : IAsyncDisposable
             return;
         }
 
-        var id = $"{_name}-{++_connectionCount}";
+        _connectionCount++;
+        var id = $"{_name}-{_connectionCount}";
         var connection = new KafkaConnection(id, _name, socket, _dispatcher, _settings, _budget, _onDiskThread, _time, _log);
-        var started = new TaskCompletionSource();
-        var running = RunAsync(id, connection, loop, remote, started.Task);
+
+        // The connection must not run before it is in the table, because it removes its entry when it ends.
+        var registered = new TaskCompletionSource();
+        var running = RunAsync(id, connection, loop, remote, registered.Task);
         _connections[id] = (connection, running);
-        started.SetResult();
+        registered.SetResult();
     }
 
     private (IClientSocket Socket, EventLoop? Loop)? Take(Socket accepted)
@@ -245,7 +257,8 @@ public sealed class KafkaListener : IAsyncDisposable
         await registered;
         try
         {
-            await (loop?.RunAsync(connection.RunAsync) ?? Task.Run(connection.RunAsync));
+            var running = loop is null ? Task.Run(connection.RunAsync) : loop.RunAsync(connection.RunAsync);
+            await running;
         }
         catch (Exception e)
         {
@@ -268,7 +281,7 @@ public sealed class KafkaListener : IAsyncDisposable
 
     private void CloseIdle()
     {
-        var isShort = _budget.IsShort;
+        var isMemoryShort = _budget.IsShort;
         foreach (var (connection, _) in _connections.Values)
         {
             if (_settings.MaxIdle >= TimeSpan.Zero && connection.Idle > _settings.MaxIdle)
@@ -279,7 +292,7 @@ public sealed class KafkaListener : IAsyncDisposable
             {
                 connection.Close($"it has not set up TLS, or not authenticated, within {LoginTimeout}", LogLevel.Warning);
             }
-            else if (isShort && connection.Withholding > WithholdingTimeout)
+            else if (isMemoryShort && connection.Withholding > WithholdingTimeout)
             {
                 connection.Close(
                     $"nothing came of the rest of a request for {WithholdingTimeout}, and others wait for the memory that it takes",

@@ -11,9 +11,12 @@ internal static class RecordsReader
     public static ValueTask<int> ReadAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
     {
         var read = ReadCached(source, position, destination.Span);
-        return read > 0
-            ? ValueTask.FromResult(read)
-            : new ValueTask<int>(ReadFromDiskAsync(source, position, destination, onDiskThread));
+        if (read > 0)
+        {
+            return ValueTask.FromResult(read);
+        }
+
+        return new ValueTask<int>(ReadFromDiskAsync(source, position, destination, onDiskThread));
     }
 
     /// <returns>Bytes that could be read without waiting for the disk; perhaps 0.</returns>

@@ -31,7 +31,12 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
     /// <exception cref="EndOfStreamException">The file is shorter than the response has announced.</exception>
     public async ValueTask WriteAsync(IRecordsSource source)
     {
-        var sent = source.Length >= MinFileBytes ? await SendFromFileAsync(source) : 0;
+        var sent = 0;
+        if (source.Length >= MinFileBytes)
+        {
+            sent = await SendFromFileAsync(source);
+        }
+
         while (sent < source.Length)
         {
             sent += await ReadAsync(source, sent, ChunkBytes);
@@ -55,16 +60,24 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
         while (sent < source.Length && source.TryGetFile(out var file, out var position))
         {
             var length = Math.Min(source.Length - sent, MaxFileBytes);
-            var (sending, taken) = CachedFile.Holds(file, position + sent, length)
-                ? socket.SendFile(file, position + sent, length)
-                : await SendFromDiskAsync(file, position + sent, length);
+            SendFileResult result;
+            int sentBytes;
+            if (CachedFile.Holds(file, position + sent, length))
+            {
+                (result, sentBytes) = socket.SendFile(file, position + sent, length);
+            }
+            else
+            {
+                (result, sentBytes) = await SendFromDiskAsync(file, position + sent, length);
+            }
+
             source.ReleaseFile();
-            switch (sending)
+            switch (result)
             {
                 case SendFileResult.Refused:
                     return sent;
                 case SendFileResult.Sent:
-                    sent += taken;
+                    sent += sentBytes;
                     break;
                 default:
                     sent += await ReadAsync(source, sent, WaitBytes);
@@ -85,7 +98,8 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
 
     private async ValueTask<int> ReadAsync(IRecordsSource source, int position, int maxBytes)
     {
-        var read = await RecordsReader.ReadAsync(source, position, buffer.GetMemory(Math.Min(maxBytes, source.Length - position)), onDiskThread);
+        var destination = buffer.GetMemory(Math.Min(maxBytes, source.Length - position));
+        var read = await RecordsReader.ReadAsync(source, position, destination, onDiskThread);
         buffer.Advance(read);
         return read;
     }

@@ -65,15 +65,15 @@ internal sealed class RejectionLog(string listener, TimeProvider time, ILogger l
         }
     }
 
-    /// <param name="reported">When this kind of line was last logged. Set to now if the result is true.</param>
-    private bool IsDue(ref long? reported)
+    /// <param name="loggedAt">When this kind of line was last logged. Set to now if the result is true.</param>
+    private bool IsDue(ref long? loggedAt)
     {
-        if (reported is { } last && time.GetElapsedTime(last) < Interval)
+        if (loggedAt is { } last && time.GetElapsedTime(last) < Interval)
         {
             return false;
         }
 
-        reported = time.GetTimestamp();
+        loggedAt = time.GetTimestamp();
         return true;
     }
 }

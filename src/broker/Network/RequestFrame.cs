@@ -63,42 +63,42 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
 
     private async ValueTask BeginAsync()
     {
-        var first = Math.Min(size, isTrusted ? TrustedSize : SmallestSize);
-        if (!memory.TryTakeOfPlenty(first))
+        var initialBytes = Math.Min(size, isTrusted ? TrustedSize : SmallestSize);
+        if (!memory.TryTakeOfPlenty(initialBytes))
         {
-            first = Math.Min(size, SmallestSize);
+            initialBytes = Math.Min(size, SmallestSize);
             if (waits)
             {
                 _isWaiting = true;
-                await memory.AcquireAsync(first);
+                await memory.AcquireAsync(initialBytes);
                 _isWaiting = false;
             }
             else
             {
-                memory.Take(first);
+                memory.Take(initialBytes);
             }
         }
 
         // Set this first, so that Dispose returns the bytes to the budget even if renting the array fails.
-        _taken = first;
-        _array = BytePool.Rent(first);
+        _taken = initialBytes;
+        _array = BytePool.Rent(initialBytes);
     }
 
     private async ValueTask GrowAsync()
     {
-        var more = Math.Min(size - _taken, _taken);
+        var extraBytes = Math.Min(size - _taken, _taken);
         if (waits && !_overdraws)
         {
             _isWaiting = true;
-            _overdraws = await memory.AcquireMoreAsync(more);
+            _overdraws = await memory.AcquireMoreAsync(extraBytes);
             _isWaiting = false;
         }
         else
         {
-            memory.Take(more);
+            memory.Take(extraBytes);
         }
 
-        _taken += more;
+        _taken += extraBytes;
         var larger = BytePool.Rent(_taken);
         _array.AsSpan(0, _filled).CopyTo(larger);
         Return(_array);

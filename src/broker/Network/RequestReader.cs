@@ -4,8 +4,8 @@ namespace Milena.Network;
 
 /// <summary>Reads frames from a socket or another stream: several small frames with one read, a large frame straight into its own array.</summary>
 /// <param name="receive">Completes with the number of bytes that came, which is 0 when the client has closed.</param>
-/// <param name="wentOn">Called on progress: bytes arrived, or the frame got more memory.</param>
-internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, Action wentOn)
+/// <param name="onProgress">Called on progress: bytes arrived, or the frame got more memory.</param>
+internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, Action onProgress)
 {
     /// <summary>Space for a few small requests. This is the only buffer of an idle connection.</summary>
     /// <remarks>A frame's first array must take all of it.</remarks>
@@ -23,9 +23,10 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
         while (_to - _from < bytes)
         {
             _ahead.AsSpan(_from.._to).CopyTo(_ahead);
-            (_from, _to) = (0, _to - _from);
+            _to -= _from;
+            _from = 0;
             var read = await receive(_ahead.AsMemory(_to));
-            wentOn();
+            onProgress();
             if (read == 0)
             {
                 return false;
@@ -52,10 +53,10 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     public async ValueTask<bool> FillAsync(RequestFrame frame)
     {
         await EnsureCapacityAsync(frame);
-        var ahead = Math.Min(_to - _from, frame.Free.Length);
-        _ahead.AsSpan(_from, ahead).CopyTo(frame.Free.Span);
-        frame.Advance(ahead);
-        _from += ahead;
+        var bufferedBytes = Math.Min(_to - _from, frame.Free.Length);
+        _ahead.AsSpan(_from, bufferedBytes).CopyTo(frame.Free.Span);
+        frame.Advance(bufferedBytes);
+        _from += bufferedBytes;
         while (!frame.IsComplete)
         {
             if (frame.Free.IsEmpty)
@@ -64,7 +65,7 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
             }
 
             var read = await receive(frame.Free);
-            wentOn();
+            onProgress();
             if (read == 0)
             {
                 return false;
@@ -85,6 +86,6 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     private async ValueTask WaitForMemoryAsync(ValueTask capacity)
     {
         await capacity;
-        wentOn();
+        onProgress();
     }
 }

@@ -32,13 +32,33 @@ internal static class RequestRules
     /// <param name="size">The size that the frame announces.</param>
     /// <param name="maxBytes">The largest size that the client may send now.</param>
     /// <returns>Null if the size is accepted; otherwise why the connection must be closed.</returns>
-    public static string? RejectionReason(int size, int maxBytes) => size >= MinFrameBytes && size <= maxBytes ? null
-        : size >> 16 == TlsPrefix ? "it begins with TLS, and this listener has none (security.protocol=PLAINTEXT or SASL_PLAINTEXT in the client)"
-        : HttpPrefixes.Contains(size) ? "it speaks HTTP, and this listener is for Kafka clients"
-        : $"a request of {size} bytes is outside the limits of {MinFrameBytes} and {maxBytes}";
+    public static string? RejectionReason(int size, int maxBytes)
+    {
+        if (size >= MinFrameBytes && size <= maxBytes)
+        {
+            return null;
+        }
 
-    public static bool WaitsForMemory(int size, short apiKey) =>
-        size > ((ApiKey)apiKey is ApiKey.Produce or ApiKey.AppendToKeys or ApiKey.RestoreRecords ? SmallProduceBytes : SmallRequestBytes);
+        var firstTwoBytes = size >> 16;
+        if (firstTwoBytes == TlsPrefix)
+        {
+            return "it begins with TLS, and this listener has none (security.protocol=PLAINTEXT or SASL_PLAINTEXT in the client)";
+        }
+
+        if (HttpPrefixes.Contains(size))
+        {
+            return "it speaks HTTP, and this listener is for Kafka clients";
+        }
+
+        return $"a request of {size} bytes is outside the limits of {MinFrameBytes} and {maxBytes}";
+    }
+
+    public static bool WaitsForMemory(int size, short apiKey)
+    {
+        var carriesRecords = (ApiKey)apiKey is ApiKey.Produce or ApiKey.AppendToKeys or ApiKey.RestoreRecords;
+        var threshold = carriesRecords ? SmallProduceBytes : SmallRequestBytes;
+        return size > threshold;
+    }
 
     /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special response.</param>
     /// <param name="reason">Why the connection must be closed.</param>

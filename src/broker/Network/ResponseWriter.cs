@@ -34,7 +34,11 @@ internal sealed class ResponseWriter(
             // Not ReadAllAsync, which leaves the event loop for each wait.
             if (!responses.TryRead(out var pending))
             {
-                if (await responses.WaitToReadAsync()) continue;
+                if (await responses.WaitToReadAsync())
+                {
+                    continue;
+                }
+
                 return;
             }
 
@@ -66,10 +70,13 @@ internal sealed class ResponseWriter(
                 }
 
                 // The next responses may be in the loop's queue already. Letting them complete saves a send for each.
-                if (!_broken && EventLoop.OfThread is not null && responses.TryPeek(out var next) && !next.Response.IsCompleted) await Task.Yield();
+                if (!_broken && EventLoop.OfThread is not null && IsNextResponsePending(responses))
+                {
+                    await Task.Yield();
+                }
 
                 // Check this after a request without a response too: earlier responses may still be buffered because of it.
-                if (!_broken && (_buffer.Count > GatheredBytes || pending.Context.CloseReason is not null || !NextIsReady(responses)))
+                if (!_broken && ShouldFlush(pending, responses))
                 {
                     await _buffer.FlushAsync();
                 }
@@ -77,8 +84,8 @@ internal sealed class ResponseWriter(
                 if (!_broken && pending.Context.CloseReason is { } reason)
                 {
                     // Only a failed login is a warning for the operator. Other clients get the error in their response.
-                    NetworkLog.Closing(
-                        log, client.Login is { IsDone: false } ? LogLevel.Warning : LogLevel.Information, client.Id, client.RemoteAddress, reason);
+                    var level = client.Login is { IsDone: false } ? LogLevel.Warning : LogLevel.Information;
+                    NetworkLog.Closing(log, level, client.Id, client.RemoteAddress, reason);
                     End();
                 }
             }
@@ -92,6 +99,12 @@ internal sealed class ResponseWriter(
             }
         }
     }
+
+    private bool ShouldFlush(in PendingResponse current, ChannelReader<PendingResponse> responses) =>
+        _buffer.Count > GatheredBytes || current.Context.CloseReason is not null || !NextIsReady(responses);
+
+    private static bool IsNextResponsePending(ChannelReader<PendingResponse> responses) =>
+        responses.TryPeek(out var next) && !next.Response.IsCompleted;
 
     // A failed response does not count as ready: it closes the connection, and the buffered responses would be lost.
     private static bool NextIsReady(ChannelReader<PendingResponse> responses) =>

@@ -42,11 +42,11 @@ internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Actio
     {
         // Yield, so that no handler runs under the lock.
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        var left = client.Throttle.GetTimeLeft(apiKey);
-        while (left > TimeSpan.Zero && !client.Closed.IsCancellationRequested)
+        var remaining = client.Throttle.GetTimeLeft(apiKey);
+        while (remaining > TimeSpan.Zero && !client.Closed.IsCancellationRequested)
         {
-            await Task.Delay(left, client.Time, client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            left = client.Throttle.GetTimeLeft(apiKey);
+            await Task.Delay(remaining, client.Time, client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            remaining = client.Throttle.GetTimeLeft(apiKey);
         }
 
         start(request);

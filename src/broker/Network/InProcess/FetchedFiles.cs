@@ -11,16 +11,16 @@ internal static class FetchedFiles
     /// <exception cref="EndOfStreamException">A file is shorter than the response says.</exception>
     public static async ValueTask<byte[]?> ReadAsync(IResponseMessage? response, Func<Action, Task> onDiskThread)
     {
-        if (InFiles(response) is not { Count: > 0 } inFiles)
+        if (InFiles(response) is not { Count: > 0 } fileRecords)
         {
             return null;
         }
 
-        var buffer = BytePool.Rent(inFiles.Sum(file => file.Records.Length));
+        var buffer = BytePool.Rent(fileRecords.Sum(file => file.Records.Length));
         try
         {
             var position = 0;
-            foreach (var (records, replace) in inFiles)
+            foreach (var (records, replace) in fileRecords)
             {
                 var source = records.Source!;
                 var memory = buffer.AsMemory(position, source.Length);
@@ -39,7 +39,7 @@ internal static class FetchedFiles
         }
         catch
         {
-            inFiles.ForEach(file => file.Records.Dispose());
+            fileRecords.ForEach(file => file.Records.Dispose());
             BytePool.Return(buffer);
             throw;
         }
@@ -48,23 +48,47 @@ internal static class FetchedFiles
     /// <summary>The response's file-backed records, each with a callback that replaces them.</summary>
     private static List<(Records Records, Action<Records> Replace)>? InFiles(IResponseMessage? response) => response switch
     {
-        FetchResponse fetched => [.. fetched.Responses.SelectMany(topic => topic.Partitions).Where(partition => partition.Records.Source is not null)
-            .Select(partition => (partition.Records, (Action<Records>)(records => partition.Records = records)))],
-        ShareFetchResponse fetched => [.. fetched.Responses.SelectMany(topic => topic.Partitions)
-            .Where(partition => partition.Records.Source is not null)
-            .Select(partition => (partition.Records, (Action<Records>)(records => partition.Records = records)))],
+        FetchResponse fetch => FindInFetch(fetch),
+        ShareFetchResponse shareFetch => FindInShareFetch(shareFetch),
         _ => null,
     };
+
+    private static List<(Records Records, Action<Records> Replace)> FindInFetch(FetchResponse response)
+    {
+        var found = new List<(Records, Action<Records>)>();
+        var partitions = response.Responses.SelectMany(topic => topic.Partitions);
+        foreach (var partition in partitions.Where(partition => partition.Records.Source is not null))
+        {
+            found.Add((partition.Records, records => partition.Records = records));
+        }
+
+        return found;
+    }
+
+    private static List<(Records Records, Action<Records> Replace)> FindInShareFetch(ShareFetchResponse response)
+    {
+        var found = new List<(Records, Action<Records>)>();
+        var partitions = response.Responses.SelectMany(topic => topic.Partitions);
+        foreach (var partition in partitions.Where(partition => partition.Records.Source is not null))
+        {
+            found.Add((partition.Records, records => partition.Records = records));
+        }
+
+        return found;
+    }
 
     private static void ReadRest(IRecordsSource source, int position, Span<byte> destination)
     {
         while (position < destination.Length)
         {
             var read = source.Read(position, destination[position..]);
-            position += read > 0
-                ? read
-                : throw new EndOfStreamException(
+            if (read <= 0)
+            {
+                throw new EndOfStreamException(
                     $"A segment ended {destination.Length - position} bytes before the end that its response has announced.");
+            }
+
+            position += read;
         }
     }
 }

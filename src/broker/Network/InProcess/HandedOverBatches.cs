@@ -12,7 +12,7 @@ namespace Milena.Network;
 /// </remarks>
 internal readonly struct HandedOverBatches
 {
-    private readonly List<(Memory<byte> Header, byte[] Was)> _headers = [];
+    private readonly List<(Memory<byte> Header, byte[] Original)> _headers = [];
 
     public HandedOverBatches(ProduceRequest request)
     {
@@ -35,9 +35,9 @@ internal readonly struct HandedOverBatches
     /// </summary>
     public void GiveBack()
     {
-        foreach (var (header, was) in _headers)
+        foreach (var (header, original) in _headers)
         {
-            was.CopyTo(header);
+            original.CopyTo(header);
         }
     }
 }

@@ -103,8 +103,10 @@ internal sealed class InProcessConnection : IBrokerConnection
             throw new IOException($"The connection to the node is closed: {reason}.");
         }
 
-        var call = new InProcessCall(new RequestContext(_client, (short)key, version, Interlocked.Increment(ref _correlationId), _clientId), request);
-        using var lost = _client.Closed.UnsafeRegister(
+        var correlationId = Interlocked.Increment(ref _correlationId);
+        var context = new RequestContext(_client, (short)key, version, correlationId, _clientId);
+        var call = new InProcessCall(context, request);
+        using var closeRegistration = _client.Closed.UnsafeRegister(
             static call => ((InProcessCall)call!).TrySetException(new IOException("The node has stopped, or the client was closed.")), call);
         _throttled.StartWhenAllowed((short)key, call);
         try
@@ -147,7 +149,8 @@ internal sealed class InProcessConnection : IBrokerConnection
         _rejectsBecause ??= call.Context.CloseReason;
         try
         {
-            call.OnResponse(new InProcessResponse(message, await FetchedFiles.ReadAsync(message, _onDiskThread).ConfigureAwait(false)));
+            var buffer = await FetchedFiles.ReadAsync(message, _onDiskThread).ConfigureAwait(false);
+            call.OnResponse(new InProcessResponse(message, buffer));
         }
         catch (Exception e)
         {

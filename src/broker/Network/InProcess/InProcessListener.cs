@@ -44,12 +44,20 @@ public sealed class InProcessListener(
         return new InProcessConnection(id, name, clientId, client, dispatcher, _versions.Value, onDiskThread, _closed.Token, log);
     }
 
-    /// <summary>The newest version that is served of each API.</summary>
-    private static BrokerVersions VersionsOf(IRequestDispatcher dispatcher) => new(
-        from api in ApiCatalog.All
-        let served = Enumerable.Range(api.MinVersion, api.MaxVersion - api.MinVersion + 1)
-            .Where(version => dispatcher.Serves(api.Key, (short)version))
-            .ToList()
-        where served.Count > 0
-        select new ApiVersionsResponse.ApiVersion { ApiKey = api.Key, MinVersion = (short)served[0], MaxVersion = (short)served[^1] });
+    private static BrokerVersions VersionsOf(IRequestDispatcher dispatcher)
+    {
+        var ranges = new List<ApiVersionsResponse.ApiVersion>();
+        foreach (var api in ApiCatalog.All)
+        {
+            var served = Enumerable.Range(api.MinVersion, api.MaxVersion - api.MinVersion + 1)
+                .Where(version => dispatcher.Serves(api.Key, (short)version))
+                .ToList();
+            if (served.Count > 0)
+            {
+                ranges.Add(new() { ApiKey = api.Key, MinVersion = (short)served[0], MaxVersion = (short)served[^1] });
+            }
+        }
+
+        return new BrokerVersions(ranges);
+    }
 }

@@ -60,7 +60,7 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
         }
 
         _isStarting = true;
-        while (_waiting.TryPeek(out var next) && (_pending == 0 || dispatcher.MayOverlap(_lastApiKey, next.Context.ApiKey)))
+        while (_waiting.TryPeek(out var next) && CanStart(next))
         {
             _waiting.TryDequeue(out _);
             if (!next.IsParked)
@@ -75,6 +75,9 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
 
         _isStarting = false;
     }
+
+    private bool CanStart(InProcessCall call) =>
+        _pending == 0 || dispatcher.MayOverlap(_lastApiKey, call.Context.ApiKey);
 
     private ValueTask<IResponseMessage?> Dispatch(InProcessCall call)
     {

@@ -26,10 +26,21 @@ public sealed class InProcessTransport(Func<string, int, InProcessListener?> fin
     /// <summary>Why the client must not connect to other nodes over TCP; null if it may.</summary>
     public string? LocalOnlyReason { get; init; }
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
-        find(host, port) is { } node ? node.Connect(clientId, Client)
-        : LocalOnlyReason is { } reason ? throw new IOException(reason)
-        : await _others.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false);
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (find(host, port) is { } node)
+        {
+            return node.Connect(clientId, Client);
+        }
+
+        if (LocalOnlyReason is { } reason)
+        {
+            throw new IOException(reason);
+        }
+
+        return await _others.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false);
+    }
 
     public ValueTask DisposeAsync() => _others.DisposeAsync();
 }

@@ -16,6 +16,8 @@ public sealed class ClientLogin
     /// <summary>The SaslHandshake version after which tokens are sent without a header.</summary>
     private const short BareTokensVersion = 0;
 
+    private const int MaxLoggedChars = 40;
+
     private readonly ClientConnection _client;
     private readonly LoginSettings _settings;
     private readonly AuditTrail? _audit;
@@ -48,12 +50,26 @@ public sealed class ClientLogin
     internal bool TakesBareTokens => _takesBareTokens;
 
     /// <returns>Null for a request that the client may send now, else why the connection must be closed.</returns>
-    internal string? RejectionReason(short apiKey) => (ApiKey)apiKey is ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate ? null
-        : !_isDone
-            ? $"it asks for {(ApiKey)apiKey} without having authenticated: this listener has SASL "
-            + "(security.protocol=SASL_SSL or SASL_PLAINTEXT in the client)"
-        : _lifetime is { } lifetime && _time.GetElapsedTime(_loggedInAt) >= lifetime ? "its session has expired, and it has not reauthenticated"
-        : null;
+    internal string? RejectionReason(short apiKey)
+    {
+        if ((ApiKey)apiKey is ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate)
+        {
+            return null;
+        }
+
+        if (!_isDone)
+        {
+            return $"it asks for {(ApiKey)apiKey} without having authenticated: this listener has SASL "
+                + "(security.protocol=SASL_SSL or SASL_PLAINTEXT in the client)";
+        }
+
+        if (_lifetime is { } lifetime && _time.GetElapsedTime(_loggedInAt) >= lifetime)
+        {
+            return "its session has expired, and it has not reauthenticated";
+        }
+
+        return null;
+    }
 
     /// <summary>Begins a login by the mechanism that the client names.</summary>
     public SaslHandshakeResponse Begin(RequestContext context, SaslHandshakeRequest request)
@@ -96,7 +112,8 @@ public sealed class ClientLogin
             case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
                 return await RejectAsync(context, "its token has expired", "The token has expired.");
             case ExchangeStep.Accepted accepted:
-                return new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = Accept(accepted) };
+                var lifetimeMs = Accept(accepted);
+                return new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = lifetimeMs };
             case ExchangeStep.Rejected rejected:
                 return await RejectAsync(context, rejected.Reason, rejected.Response);
             default:
@@ -111,7 +128,8 @@ public sealed class ClientLogin
         _loggedInAt = _time.GetTimestamp();
         _lifetime = accepted.ValidUntil - _time.GetUtcNow();
         var maxSession = _chosen!.MaxSession;
-        if (maxSession > TimeSpan.Zero && (_lifetime is null || maxSession < _lifetime))
+        var exceedsMaxSession = _lifetime is null || _lifetime > maxSession;
+        if (maxSession > TimeSpan.Zero && exceedsMaxSession)
         {
             _lifetime = maxSession;
         }
@@ -135,5 +153,9 @@ public sealed class ClientLogin
     }
 
     /// <summary>Shortens text from a client and replaces control characters, so that it is safe in a log line.</summary>
-    private static string Shown(string name) => new([.. name.Take(40).Select(letter => char.IsControl(letter) ? '?' : letter)]);
+    private static string Shown(string name)
+    {
+        var printable = name.Take(MaxLoggedChars).Select(letter => char.IsControl(letter) ? '?' : letter);
+        return new string(printable.ToArray());
+    }
 }

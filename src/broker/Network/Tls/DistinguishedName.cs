@@ -38,32 +38,36 @@ internal static class DistinguishedName
 
     private static string Read(X500DistinguishedName name)
     {
-        var parts = new List<string>();
-        var all = new AsnReader(name.RawData, AsnEncodingRules.BER).ReadSequence();
-        while (all.HasData)
+        var relativeNames = new List<string>();
+        var sequence = new AsnReader(name.RawData, AsnEncodingRules.BER).ReadSequence();
+        while (sequence.HasData)
         {
             // A relative distinguished name may have several attributes, which are joined by a plus.
-            var set = all.ReadSetOf(skipSortOrderValidation: true);
-            var pairs = new List<string>();
+            var set = sequence.ReadSetOf(skipSortOrderValidation: true);
+            var attributes = new List<string>();
             while (set.HasData)
             {
-                var pair = set.ReadSequence();
-                pairs.Add(Write(pair.ReadObjectIdentifier(), pair));
+                var attribute = set.ReadSequence();
+                attributes.Add(Write(attribute.ReadObjectIdentifier(), attribute));
             }
 
-            parts.Add(string.Join('+', pairs));
+            relativeNames.Add(string.Join('+', attributes));
         }
 
-        parts.Reverse();
-        return string.Join(',', parts);
+        relativeNames.Reverse();
+        return string.Join(',', relativeNames);
     }
 
-    private static string Write(string type, AsnReader value)
+    private static string Write(string oid, AsnReader value)
     {
         var tag = value.PeekTag();
-        return Keywords.TryGetValue(type, out var keyword) && tag.TagClass == TagClass.Universal && IsText((UniversalTagNumber)tag.TagValue)
-            ? $"{keyword}={Escape(value.ReadCharacterString((UniversalTagNumber)tag.TagValue))}"
-            : $"{keyword ?? type}=#{Convert.ToHexStringLower(value.ReadEncodedValue().Span)}";
+        var tagNumber = (UniversalTagNumber)tag.TagValue;
+        if (Keywords.TryGetValue(oid, out var keyword) && tag.TagClass == TagClass.Universal && IsText(tagNumber))
+        {
+            return $"{keyword}={Escape(value.ReadCharacterString(tagNumber))}";
+        }
+
+        return $"{keyword ?? oid}=#{Convert.ToHexStringLower(value.ReadEncodedValue().Span)}";
     }
 
     private static bool IsText(UniversalTagNumber tag) =>
@@ -75,8 +79,14 @@ internal static class DistinguishedName
         var escaped = new StringBuilder();
         for (var i = 0; i < text.Length; i++)
         {
-            var isAtEdge = i == 0 || i == text.Length - 1;
-            if (text[i] is ',' or '+' or '"' or '\\' or '<' or '>' or ';' || (text[i] == '#' && i == 0) || (text[i] == ' ' && isAtEdge))
+            var needsEscape = text[i] switch
+            {
+                ',' or '+' or '"' or '\\' or '<' or '>' or ';' => true,
+                '#' => i == 0,
+                ' ' => i == 0 || i == text.Length - 1,
+                _ => false,
+            };
+            if (needsEscape)
             {
                 escaped.Append('\\');
             }

@@ -63,22 +63,27 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         {
             if (buffer.IsEmpty || socket.Available < MinBufferedBytes)
             {
-                return Begin(buffer, await ReceiveAsync(buffer, cancellationToken));
+                var read = await ReceiveAsync(buffer, cancellationToken);
+                CheckFirstByteIsTls(buffer, read);
+                return read;
             }
 
             _ahead = BytePool.Rent(MaxBytes);
-            (_from, _to) = (0, Begin(_ahead, await socket.ReceiveAsync(_ahead)));
+            var received = await socket.ReceiveAsync(_ahead);
+            CheckFirstByteIsTls(_ahead, received);
+            _from = 0;
+            _to = received;
         }
 
-        var taken = Math.Min(buffer.Length, _to - _from);
-        _ahead.AsSpan(_from, taken).CopyTo(buffer.Span);
-        _from += taken;
+        var copiedBytes = Math.Min(buffer.Length, _to - _from);
+        _ahead.AsSpan(_from, copiedBytes).CopyTo(buffer.Span);
+        _from += copiedBytes;
         if (_from == _to)
         {
             Return(ref _ahead);
         }
 
-        return taken;
+        return copiedBytes;
     }
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -139,7 +144,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         return await socket.ReceiveAsync(buffer);
     }
 
-    private int Begin(Memory<byte> buffer, int read)
+    private void CheckFirstByteIsTls(Memory<byte> buffer, int read)
     {
         if (!_hasBegun && read > 0)
         {
@@ -150,8 +155,6 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
                 throw new IOException("The client speaks without TLS.");
             }
         }
-
-        return read;
     }
 
     private void Grow(int bytes)

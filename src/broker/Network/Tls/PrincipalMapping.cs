@@ -14,7 +14,8 @@ public sealed partial class PrincipalMapping
     /// <summary>The timeout of a match. The subject comes from the client, and a pattern can be very slow on some inputs.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
 
-    private readonly List<(Regex? Pattern, string Replacement, string Letters)> _rules = [];
+    /// <summary>The rule <c>DEFAULT</c> has no pattern.</summary>
+    private readonly List<(Regex? Pattern, string Replacement, string CaseFlag)> _rules = [];
 
     /// <exception cref="FormatException">A rule is not understood.</exception>
     public PrincipalMapping(string rules)
@@ -30,9 +31,16 @@ public sealed partial class PrincipalMapping
                     + "it takes DEFAULT, or RULE:PATTERN/REPLACEMENT/ with L or U behind it.");
             }
 
-            _rules.Add(rule.Groups["pattern"] is { Success: true, Value: var pattern }
-                ? (Parse(pattern), rule.Groups["replacement"].Value, rule.Groups["letters"].Value)
-                : (null, "", ""));
+            var pattern = rule.Groups["pattern"];
+            if (pattern.Success)
+            {
+                _rules.Add((Parse(pattern.Value), rule.Groups["replacement"].Value, rule.Groups["letters"].Value));
+            }
+            else
+            {
+                _rules.Add((null, "", ""));
+            }
+
             position += rule.Length;
         }
     }
@@ -54,7 +62,7 @@ public sealed partial class PrincipalMapping
 
     private string? Apply(string subject)
     {
-        foreach (var (pattern, replacement, letters) in _rules)
+        foreach (var (pattern, replacement, caseFlag) in _rules)
         {
             if (pattern is null)
             {
@@ -64,7 +72,12 @@ public sealed partial class PrincipalMapping
             if (pattern.Match(subject) is { Success: true } match)
             {
                 var name = match.Result(replacement);
-                return letters switch { "L" => name.ToLowerInvariant(), "U" => name.ToUpperInvariant(), _ => name };
+                return caseFlag switch
+                {
+                    "L" => name.ToLowerInvariant(),
+                    "U" => name.ToUpperInvariant(),
+                    _ => name,
+                };
             }
         }
 

@@ -47,8 +47,15 @@ public sealed class ServerTls
     public void Change(ClientCertificates clientCertificates) => _state = _state with { ClientCertificates = clientCertificates };
 
     /// <summary>The user for a client's certificate; null if no mapping rule matches its subject.</summary>
-    public Principal? PrincipalOf(X509Certificate2 certificate) =>
-        DistinguishedName.TextOf(certificate.SubjectName) is { } subject && _state.Mapping.Map(subject) is { } name ? Principal.User(name) : null;
+    public Principal? PrincipalOf(X509Certificate2 certificate)
+    {
+        if (DistinguishedName.TextOf(certificate.SubjectName) is not { } subject)
+        {
+            return null;
+        }
+
+        return _state.Mapping.Map(subject) is { } name ? Principal.User(name) : null;
+    }
 
     /// <summary>The TLS options for one connection.</summary>
     /// <param name="judged">
@@ -75,18 +82,33 @@ public sealed class ServerTls
             options.CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted);
             options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             {
-                var shown = certificate as X509Certificate2;
-                var error = shown is null && state.ClientCertificates == ClientCertificates.Requested ? null
-                    : takesOwn && shown is not null
-                        && shown.RawDataMemory.Span.SequenceEqual(certificates.Identity!.TargetCertificate.RawDataMemory.Span) ? null
-                    : PeerCertificate.WhyRefused(shown, chain, errors, certificates.Trusted, host: null);
-                judged(shown, error);
+                var presented = certificate as X509Certificate2;
+                var error = ValidateCertificate(presented, chain, errors);
+                judged(presented, error);
                 return error is null;
             };
         }
 
         return options;
+
+        string? ValidateCertificate(X509Certificate2? presented, X509Chain? chain, SslPolicyErrors errors)
+        {
+            if (presented is null && state.ClientCertificates == ClientCertificates.Requested)
+            {
+                return null;
+            }
+
+            if (takesOwn && presented is not null && IsOwnCertificate(presented, certificates))
+            {
+                return null;
+            }
+
+            return PeerCertificate.WhyRefused(presented, chain, errors, certificates.Trusted, host: null);
+        }
     }
+
+    private static bool IsOwnCertificate(X509Certificate2 presented, LoadedCertificates certificates) =>
+        presented.RawDataMemory.Span.SequenceEqual(certificates.Identity!.TargetCertificate.RawDataMemory.Span);
 
     private State Load(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping)
     {

@@ -40,28 +40,44 @@ internal sealed class TlsSocket : IClientSocket
     /// <exception cref="IOException">The client has gone.</exception>
     public async Task<X509Certificate2?> OpenAsync(ServerTls settings, CancellationToken cancellation)
     {
-        string? error = null;
-        X509Certificate2? shown = null;
-        var options = settings.OptionsFor((certificate, reason) => (shown, error) = (certificate, reason));
+        string? certificateError = null;
+        X509Certificate2? clientCertificate = null;
+        var options = settings.OptionsFor((certificate, reason) =>
+        {
+            clientCertificate = certificate;
+            certificateError = reason;
+        });
         try
         {
             await _tls.AuthenticateAsServerAsync(options, cancellation);
-            return shown;
+            return clientCertificate;
         }
-        catch (Exception e) when (error is not null || _encrypted.IsPlain || e is AuthenticationException)
+        catch (Exception e) when (certificateError is not null)
         {
-            throw error is not null ? new InvalidCredentialException(error, e) : new AuthenticationException(
-                _encrypted.IsPlain
-                    ? "it speaks without TLS, and this listener has TLS (security.protocol=SSL or SASL_SSL in the client)"
-                    : $"TLS cannot be set up: {Innermost(e).TrimEnd('.')}",
+            throw new InvalidCredentialException(certificateError, e);
+        }
+        catch (Exception e) when (_encrypted.IsPlain)
+        {
+            throw new AuthenticationException(
+                "it speaks without TLS, and this listener has TLS (security.protocol=SSL or SASL_SSL in the client)",
                 e);
+        }
+        catch (AuthenticationException e)
+        {
+            throw new AuthenticationException($"TLS cannot be set up: {Innermost(e).TrimEnd('.')}", e);
         }
     }
 
-    public async ValueTask<int> ReceiveAsync(Memory<byte> destination) => destination.Length > WaitingBytes
-        ? await _tls.ReadAsync(destination)
-        // The zero-byte read waits without holding a buffer, which matters when many connected clients are idle.
-        : await _tls.ReadAsync(Memory<byte>.Empty) + await _tls.ReadAsync(destination);
+    public async ValueTask<int> ReceiveAsync(Memory<byte> destination)
+    {
+        if (destination.Length <= WaitingBytes)
+        {
+            // The zero-byte read waits without holding a buffer, which matters when many connected clients are idle.
+            _ = await _tls.ReadAsync(Memory<byte>.Empty);
+        }
+
+        return await _tls.ReadAsync(destination);
+    }
 
     public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool more)
     {
