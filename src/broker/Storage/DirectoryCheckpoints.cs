@@ -119,7 +119,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         lock (_writing)
         {
             if (_closed) return false;
-            return _closed = true;
+
+            _closed = true;
+            return true;
         }
     }
 
@@ -127,20 +129,24 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     private void WriteHighWatermarks() => Write(_highWatermarks, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.HighWatermark)));
 
-    private void WriteCleanedOffsets() => Write(
-        _cleanedOffsets,
-        logs().Where(log => log.CleanedOffset > log.LogStartOffset)
-            .Select(log => KeyValuePair.Create(log.TopicPartition, log.CleanedOffset)));
+    private void WriteCleanedOffsets()
+    {
+        var entries = logs()
+            .Where(log => log.CleanedOffset > log.LogStartOffset)
+            .Select(log => KeyValuePair.Create(log.TopicPartition, log.CleanedOffset));
+        Write(_cleanedOffsets, entries);
+    }
 
     /// <summary>Writes an entry only for logs whose start offset is above the base offset of their first segment.</summary>
     private void WriteLogStartOffsets()
     {
         if (_closed) return;
         var starts = logs().Where(log => log.HasStartToCheckpoint).Select(log => (Log: log, Offset: log.LogStartOffset)).ToList();
-        Write(
-            _logStartOffsets,
-            starts.Where(start => start.Offset > start.Log.FirstSegmentOffset)
-                .Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset)));
+        var entries = starts
+            .Where(start => start.Offset > start.Log.FirstSegmentOffset)
+            .Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset));
+        Write(_logStartOffsets, entries);
+
         foreach (var (log, offset) in starts) log.OnStartCheckpointed(offset);
     }
 
@@ -192,22 +198,25 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
         {
             // A log that is replaced during the enumeration may appear twice.
-            var next = new Dictionary<TopicPartition, long>(_written?.Count ?? 0);
-            foreach (var (partition, offset) in offsets) next[partition] = offset;
+            var newOffsets = new Dictionary<TopicPartition, long>(_written?.Count ?? 0);
+            foreach (var (partition, offset) in offsets) newOffsets[partition] = offset;
             _isOwn = false;
             try
             {
-                _file.Write(next.GroupBy(entry => entry.Key.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                    .SelectMany(topic => topic.OrderBy(entry => entry.Key.Partition)));
+                var sortedEntries = newOffsets
+                    .GroupBy(entry => entry.Key.Topic)
+                    .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                    .SelectMany(topic => topic.OrderBy(entry => entry.Key.Partition));
+                _file.Write(sortedEntries);
             }
             catch
             {
                 // The file has the old offsets or the new ones. Assume the higher of each, so that none that must be lowered or removed is missed.
-                foreach (var (partition, offset) in Offsets) next[partition] = Math.Max(offset, next.GetValueOrDefault(partition));
-                _written = next;
+                foreach (var (partition, offset) in Offsets) newOffsets[partition] = Math.Max(offset, newOffsets.GetValueOrDefault(partition));
+                _written = newOffsets;
                 throw;
             }
-            _written = next;
+            _written = newOffsets;
             _isOwn = true;
         }
     }

@@ -22,12 +22,12 @@ internal static class EarlierBatches
     /// <param name="producers">The state restored from the snapshot, before later batches are applied.</param>
     /// <param name="offset">The offset of the snapshot.</param>
     [SkipLocalsInit]
-    public static void Recall(ProducerStates producers, IReadOnlyList<Segment> segments, long offset, long nowMs)
+    public static void RestoreFromLog(ProducerStates producers, IReadOnlyList<Segment> segments, long offset, long nowMs)
     {
-        var earlier = producers.Producers.Values
+        var batchesByProducer = producers.Producers.Values
             .Where(producer => producer.LastBatch is not null && nowMs - producer.LastTimestamp < SentAgainWithinMs)
             .ToDictionary(producer => producer.ProducerId, _ => new Queue<ProducerBatch>());
-        if (earlier.Count == 0) return;
+        if (batchesByProducer.Count == 0) return;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
         foreach (var (segment, position) in Tail(segments, offset))
         {
@@ -35,29 +35,31 @@ internal static class EarlierBatches
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
             {
                 ref readonly var header = ref scanner.Header;
-                if (header.IsControl || producers.IsForeign(header) || !earlier.TryGetValue(header.ProducerId, out var batches)) continue;
+                if (header.IsControl || producers.IsForeign(header) || !batchesByProducer.TryGetValue(header.ProducerId, out var batches)) continue;
                 var producer = producers.Producers[header.ProducerId];
                 if (header.ProducerEpoch != producer.Epoch || header.LastOffset >= producer.LastBatch!.Value.LastOffset) continue;
                 if (batches.Count == ProducerState.RememberedBatches - 1) batches.Dequeue();
                 batches.Enqueue(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
             }
         }
-        foreach (var (producerId, batches) in earlier) producers.Producers[producerId].Recall(batches);
+        foreach (var (producerId, batches) in batchesByProducer) producers.Producers[producerId].Recall(batches);
     }
 
     /// <summary>The segments that hold the last bytes below the offset, in log order, each with the position at which to start reading.</summary>
     private static List<(Segment Segment, int Position)> Tail(IReadOnlyList<Segment> segments, long offset)
     {
         var tail = new List<(Segment, int)>();
-        var left = TailBytes;
-        for (var i = segments.Count - 1; i >= 0 && left > 0; i--)
+        var remainingBytes = TailBytes;
+        for (var i = segments.Count - 1; i >= 0 && remainingBytes > 0; i--)
         {
             var segment = segments[i];
             if (segment.BaseOffset >= offset) continue;
-            var end = i < segments.Count - 1 && segments[i + 1].BaseOffset <= offset ? segment.Size : segment.Offsets.Floor(offset).Position;
-            var position = segment.Offsets.FloorPosition(end - left);
+
+            var endsBelowOffset = i < segments.Count - 1 && segments[i + 1].BaseOffset <= offset;
+            var end = endsBelowOffset ? segment.Size : segment.Offsets.Floor(offset).Position;
+            var position = segment.Offsets.FloorPosition(end - remainingBytes);
             tail.Insert(0, (segment, position));
-            left -= end - position;
+            remainingBytes -= end - position;
         }
         return tail;
     }

@@ -12,25 +12,39 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     public int? Latest => Starts is [.., var last] ? last.Epoch : null;
 
     /// <summary>Adds an epoch. An epoch that is not newer than the latest is ignored.</summary>
-    public EpochHistory Begin(int epoch, long startOffset) =>
+    public EpochHistory Begin(int epoch, long startOffset)
+    {
+        if (epoch < 0 || epoch <= Latest)
+        {
+            return this;
+        }
+
         // Earlier epochs that start at this offset or above have no records.
-        epoch < 0 || epoch <= Latest ? this : new(TruncateFromEnd(startOffset).Starts.Add(new EpochStart(epoch, startOffset)));
+        var earlierStarts = TruncateFromEnd(startOffset).Starts;
+        return new EpochHistory(earlierStarts.Add(new EpochStart(epoch, startOffset)));
+    }
 
     /// <summary>Removes the epochs that start at <paramref name="endOffset"/> or above.</summary>
     public EpochHistory TruncateFromEnd(long endOffset)
     {
-        var kept = Starts.Length;
-        while (kept > 0 && Starts[kept - 1].StartOffset >= endOffset) kept--;
-        return kept == Starts.Length ? this : new(Starts[..kept]);
+        var keptCount = Starts.Length;
+        while (keptCount > 0 && Starts[keptCount - 1].StartOffset >= endOffset) keptCount--;
+        return keptCount == Starts.Length ? this : new(Starts[..keptCount]);
     }
 
     /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
     public EpochHistory TruncateFromStart(long startOffset)
     {
-        var covering = IndexOf(startOffset);
-        return covering < 0 || (covering == 0 && Starts[0].StartOffset == startOffset)
-            ? this
-            : new([Starts[covering] with { StartOffset = startOffset }, .. Starts.AsSpan()[(covering + 1)..]]);
+        var index = IndexOf(startOffset);
+        var alreadyStartsThere = index == 0 && Starts[0].StartOffset == startOffset;
+        if (index < 0 || alreadyStartsThere)
+        {
+            return this;
+        }
+
+        var firstStart = Starts[index] with { StartOffset = startOffset };
+        var laterStarts = Starts.AsSpan()[(index + 1)..];
+        return new EpochHistory([firstStart, .. laterStarts]);
     }
 
     /// <summary>Where <paramref name="epoch"/>, or the largest known epoch below it, ends.</summary>
@@ -39,10 +53,10 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
         if (Starts.IsEmpty || epoch < 0 || epoch > Starts[^1].Epoch) return EpochEnd.Unknown;
         // From the end, because followers ask for the latest epoch with every fetch.
         var endOffset = logEndOffset;
-        for (var at = Starts.Length - 1; at >= 0; at--)
+        for (var index = Starts.Length - 1; index >= 0; index--)
         {
-            if (Starts[at].Epoch <= epoch) return new EpochEnd(Starts[at].Epoch, endOffset);
-            endOffset = Starts[at].StartOffset;
+            if (Starts[index].Epoch <= epoch) return new EpochEnd(Starts[index].Epoch, endOffset);
+            endOffset = Starts[index].StartOffset;
         }
         // An epoch that is older than the whole list ends where the list begins.
         return new EpochEnd(epoch, endOffset);
@@ -51,8 +65,8 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
     public int? EpochOf(long offset)
     {
-        var at = IndexOf(offset);
-        return at >= 0 ? Starts[at].Epoch : null;
+        var index = IndexOf(offset);
+        return index >= 0 ? Starts[index].Epoch : null;
     }
 
     private int IndexOf(long offset)

@@ -40,12 +40,12 @@ internal static class FolderRecovery
     // The cleaner renames a replacement segment to .swap only when it is complete. So delete the segments that it replaces, and rename it.
     private static void CompleteSwap(IDisk disk, string folder, string path, long baseOffset)
     {
-        var end = EndOffsetOf(disk, path, baseOffset);
-        foreach (var other in disk.Files(folder))
+        var endOffset = EndOffsetOf(disk, path, baseOffset);
+        foreach (var segmentPath in disk.Files(folder))
         {
-            if (!LogFiles.TryParse(other, LogFiles.LogSuffix, out var offset)) continue;
-            if (offset < baseOffset || offset >= Math.Max(end, baseOffset + 1)) continue;
-            disk.DeleteFile(other);
+            if (!LogFiles.TryParse(segmentPath, LogFiles.LogSuffix, out var offset)) continue;
+            if (offset < baseOffset || offset >= Math.Max(endOffset, baseOffset + 1)) continue;
+            disk.DeleteFile(segmentPath);
         }
         // The indexes at this base offset describe the replaced segment, and may exist even if its log file is gone. The indexes of the other
         // replaced segments are deleted later, as orphans.

@@ -19,18 +19,41 @@ internal sealed record FolderScan(
         var toDelete = ImmutableArray.CreateBuilder<string>();
         var stray = ImmutableArray.CreateBuilder<string>();
         var unknown = ImmutableArray.CreateBuilder<string>();
-        // A numbered folder comes before a plain one of its partition, which only a version that does not know numbered folders can have added.
+
+        // If a partition has both a numbered folder and one with the plain name, the numbered one comes first and wins.
+        // The other can only have been added by a version that does not know numbered folders.
         foreach (var folder in disk.Folders(directory).Order(StringComparer.Ordinal).OrderBy(HasPlainName))
         {
             var name = Path.GetFileName(folder);
-            if (LogFiles.IsMarked(name, LogFiles.DeletedFolderSuffix)) toDelete.Add(folder);
-            else if (LogFiles.IsMarked(name, LogFiles.StrayFolderSuffix)) stray.Add(folder);
-            else if (!LogFiles.TryParseFolder(name, out var partition, out var isFuture)) unknown.Add(folder);
-            else if (isFuture) futures.Add(folder);
-            // The metadata log is opened by the metadata quorum, not by the log directory.
-            else if (partition.Topic == TopicNames.ClusterMetadata) continue;
-            else if (partitions.ContainsKey(partition)) stray.Add(folder);
-            else partitions.Add(partition, folder);
+            if (LogFiles.IsMarked(name, LogFiles.DeletedFolderSuffix))
+            {
+                toDelete.Add(folder);
+            }
+            else if (LogFiles.IsMarked(name, LogFiles.StrayFolderSuffix))
+            {
+                stray.Add(folder);
+            }
+            else if (!LogFiles.TryParseFolder(name, out var partition, out var isFuture))
+            {
+                unknown.Add(folder);
+            }
+            else if (isFuture)
+            {
+                futures.Add(folder);
+            }
+            else if (partition.Topic == TopicNames.ClusterMetadata)
+            {
+                // The metadata log is opened by the metadata quorum, not by the log directory.
+                continue;
+            }
+            else if (partitions.ContainsKey(partition))
+            {
+                stray.Add(folder);
+            }
+            else
+            {
+                partitions.Add(partition, folder);
+            }
         }
         return new FolderScan(partitions, futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());
     }

@@ -17,6 +17,10 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
 {
     private const int FirstCapacity = 8;
     private const int BlockBytes = 4096;
+
+    /// <summary>The bytes after the last entry that mark the file as incomplete during a rebuild.</summary>
+    private const int RebuildMarkerBytes = 1;
+
     private readonly int _maxInMemory = BlockBytes / entryBytes;
     private readonly LazyFile _file = new(disk, path, keepOpen: false);
     private readonly Lock _persisting = new();
@@ -63,18 +67,24 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             _writable = true;
             _persisted = 0;
             _isPart = rebuild;
-            // A file that is needed only for entries, and has none, was truncated. That may not be durable yet, so it must count as written.
+
+            // If an optional index file exists and is empty, it was truncated. That may not be durable yet, so the
+            // file must count as written.
             var wasEmptied = rebuild && mayBeMissing && disk.FileExists(Path);
-            if (wasEmptied || disk.FileLength(Path) > 0) _file.SetLength(rebuild ? 1 : 0);
+            if (wasEmptied || disk.FileLength(Path) > 0)
+            {
+                var length = rebuild ? RebuildMarkerBytes : 0;
+                _file.SetLength(length);
+            }
         }
     }
 
     public void Append(ReadOnlySpan<byte> entry)
     {
         var tail = _tail;
-        var at = (tail.Count - tail.First) * entryBytes;
-        if (at == tail.Entries.Length) at = EnsureCapacity(ref tail);
-        entry.CopyTo(tail.Entries.AsSpan(at));
+        var position = (tail.Count - tail.First) * entryBytes;
+        if (position == tail.Entries.Length) position = EnsureCapacity(ref tail);
+        entry.CopyTo(tail.Entries.AsSpan(position));
         tail.Count++;
     }
 
@@ -84,7 +94,15 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         lock (_persisting)
         {
             // New entries go to a new array, so that a reader can finish with the old one.
-            _tail = count > _tail.First ? Copy(_tail, _tail.First, count, capacity: count - _tail.First) : ReadTail(count);
+            if (count > _tail.First)
+            {
+                _tail = Copy(_tail, _tail.First, count, capacity: count - _tail.First);
+            }
+            else
+            {
+                _tail = ReadTail(count);
+            }
+
             _writable = true;
             if (_persisted <= count && !_mayHaveTornEnd) return;
             _persisted = Math.Min(_persisted, count);
@@ -98,15 +116,16 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     {
         var tail = _tail;
         var isInFile = index < tail.First;
-        var count = Math.Min(entries.Length / entryBytes, (isInFile ? tail.First : tail.Count) - index);
+        var endIndex = isInFile ? tail.First : tail.Count;
+        var count = Math.Min(entries.Length / entryBytes, endIndex - index);
         if (count <= 0)
         {
             entries.Clear();
             return 0;
         }
-        var read = entries[..(count * entryBytes)];
-        if (isInFile) ReadFile(_file, index, read);
-        else tail.Entries.AsSpan((index - tail.First) * entryBytes, read.Length).CopyTo(read);
+        var destination = entries[..(count * entryBytes)];
+        if (isInFile) ReadFile(_file, index, destination);
+        else tail.Entries.AsSpan((index - tail.First) * entryBytes, destination.Length).CopyTo(destination);
         return count;
     }
 
@@ -114,9 +133,22 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     public IEnumerable<T> Entries<T>(Func<ReadOnlySpan<byte>, T> parse)
     {
         var block = new byte[_maxInMemory * entryBytes];
-        for (int at = 0, count = Count, read; at < count && (read = Math.Min(Read(at, block), count - at)) > 0; at += read)
+        var count = Count;
+        var index = 0;
+        while (index < count)
         {
-            for (var i = 0; i < read; i++) yield return parse(block.AsSpan(i * entryBytes, entryBytes));
+            var entriesRead = Math.Min(Read(index, block), count - index);
+            if (entriesRead <= 0)
+            {
+                yield break;
+            }
+
+            for (var i = 0; i < entriesRead; i++)
+            {
+                yield return parse(block.AsSpan(i * entryBytes, entryBytes));
+            }
+
+            index += entriesRead;
         }
     }
 
@@ -132,7 +164,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         var file = _file.Hold();
         try
         {
-            return FloorInFile(file, tail.First, key, entry);
+            return FindFloorInFile(file, tail.First, key, entry);
         }
         finally
         {
@@ -144,7 +176,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// Writes the entries that are not in the file yet; with <paramref name="sync"/>, makes them durable. May run concurrently with the writer, which
     /// never waits for the sync.
     /// </summary>
-    public void Persist(bool sync) => Persist(sync, isWhole: true);
+    public void Persist(bool sync) => Persist(sync, endsRebuild: true);
 
     /// <summary>Ends a rebuild, without a sync. An index without entries gets its file only when it is flushed or sealed.</summary>
     public void WriteRebuilt()
@@ -153,30 +185,37 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         else _isPart = false;
     }
 
-    private void Persist(bool sync, bool isWhole)
+    private void Persist(bool sync, bool endsRebuild)
     {
         lock (_persisting)
         {
             var tail = _tail;
             var count = tail.Count;
-            // Create the file even without entries: a segment without an index would be read completely at the next start.
-            if (_persisted < count || (_writable && !mayBeMissing && !disk.FileExists(Path)))
+            var fileLength = (long)count * entryBytes;
+
+            // Create the file even without entries: a segment without an index would be read completely at the next
+            // start.
+            if (_persisted < count || IsRequiredFileMissing())
             {
-                if (_isPart && !isWhole) _file.SetLength(((long)count * entryBytes) + 1);
+                if (_isPart && !endsRebuild) _file.SetLength(fileLength + RebuildMarkerBytes);
+
                 _mayHaveTornEnd = true;
-                _file.Write(
-                    (long)_persisted * entryBytes, tail.Entries.AsSpan((_persisted - tail.First) * entryBytes, (count - _persisted) * entryBytes));
+                var newEntriesStart = (_persisted - tail.First) * entryBytes;
+                var newEntries = tail.Entries.AsSpan(newEntriesStart, (count - _persisted) * entryBytes);
+                _file.Write((long)_persisted * entryBytes, newEntries);
                 _mayHaveTornEnd = false;
                 _persisted = count;
             }
-            if (_isPart && isWhole)
+            if (_isPart && endsRebuild)
             {
                 _isPart = false;
-                if (disk.FileLength(Path) != (long)count * entryBytes) _file.SetLength((long)count * entryBytes);
+                if (disk.FileLength(Path) != fileLength) _file.SetLength(fileLength);
             }
         }
         if (sync) _file.SyncWritten();
     }
+
+    private bool IsRequiredFileMissing() => _writable && !mayBeMissing && !disk.FileExists(Path);
 
     /// <summary>Writes all entries to the file and frees their memory. No more entries can be appended.</summary>
     public void Seal()
@@ -199,15 +238,18 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     private int EnsureCapacity(ref Tail tail)
     {
         if (!_writable) throw new InvalidOperationException($"The index '{Path}' is sealed.");
-        var held = tail.Count - tail.First;
+        var entriesInMemory = tail.Count - tail.First;
         var first = tail.First;
-        if (held >= _maxInMemory)
+        if (entriesInMemory >= _maxInMemory)
         {
-            Persist(sync: false, isWhole: false);
+            Persist(sync: false, endsRebuild: false);
             // Keep the newer half in memory, because most lookups are near the log's end.
             first = tail.Count - (_maxInMemory / 2);
         }
-        _tail = tail = Copy(tail, first, tail.Count, Math.Clamp(held * 2, FirstCapacity, _maxInMemory));
+
+        var capacity = Math.Clamp(entriesInMemory * 2, FirstCapacity, _maxInMemory);
+        tail = Copy(tail, first, tail.Count, capacity);
+        _tail = tail;
         return (tail.Count - first) * entryBytes;
     }
 
@@ -229,11 +271,15 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         return new Tail(first, entries, count);
     }
 
-    private void ReadFile(IDiskFile file, int index, Span<byte> entries) => entries[file.Read((long)index * entryBytes, entries)..].Clear();
+    private void ReadFile(IDiskFile file, int index, Span<byte> entries)
+    {
+        var bytesRead = file.Read((long)index * entryBytes, entries);
+        entries[bytesRead..].Clear();
+    }
 
     // Entries that a concurrent truncation removes read as zeros, as in Read.
     [SkipLocalsInit]
-    private int FloorInFile(IDiskFile file, int count, long key, Span<byte> entry)
+    private int FindFloorInFile(IDiskFile file, int count, long key, Span<byte> entry)
     {
         Span<byte> block = stackalloc byte[BlockBytes];
         int low = 0, high = count;
@@ -264,8 +310,15 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         return high;
     }
 
-    private long KeyOf(ReadOnlySpan<byte> entry) =>
-        keyBytes == sizeof(int) ? BinaryPrimitives.ReadInt32BigEndian(entry[keyAt..]) : BinaryPrimitives.ReadInt64BigEndian(entry[keyAt..]);
+    private long KeyOf(ReadOnlySpan<byte> entry)
+    {
+        if (keyBytes == sizeof(int))
+        {
+            return BinaryPrimitives.ReadInt32BigEndian(entry[keyAt..]);
+        }
+
+        return BinaryPrimitives.ReadInt64BigEndian(entry[keyAt..]);
+    }
 
     /// <summary>The entries in memory. Those before number <paramref name="first"/> are in the file.</summary>
     private sealed class Tail(int first, byte[] entries, int count)

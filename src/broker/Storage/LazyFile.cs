@@ -102,7 +102,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
 
     /// <summary>Whether <see cref="PreventReopen"/> was called.</summary>
-    public bool IsForbidden => Volatile.Read(ref _staysClosed);
+    public bool IsReopenPrevented => Volatile.Read(ref _staysClosed);
 
     /// <summary>Closes the file if it is not held and has not been used since the last call.</summary>
     /// <returns>False when it stays open.</returns>
@@ -173,7 +173,9 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
             }
             if (_staysClosed) throw new FileNotFoundException("The log of this file is closed.", Path);
             // A log file that has disappeared since it was first opened is an error. Do not replace it with an empty file.
-            file = _file = disk.Open(Path, _existed && keepOpen ? FileOpenMode.Existing : FileOpenMode.ReadWrite);
+            var mode = _existed && keepOpen ? FileOpenMode.Existing : FileOpenMode.ReadWrite;
+            file = disk.Open(Path, mode);
+            _file = file;
             _existed = true;
             Volatile.Write(ref _holders, 1);
         }

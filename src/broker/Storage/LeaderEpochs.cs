@@ -79,19 +79,26 @@ public sealed class LeaderEpochs
     {
         for (var i = other.Count - 1; i >= 0; i--)
         {
-            var own = EndOf(other[i].Epoch, logEndOffset);
-            if (_starts.Any(start => start.Epoch == other[i].Epoch))
-                return Math.Min(own.EndOffset, i < other.Count - 1 ? other[i + 1].StartOffset : otherEndOffset);
+            var epoch = other[i].Epoch;
+            var ownEnd = EndOf(epoch, logEndOffset);
+            if (_starts.Any(start => start.Epoch == epoch))
+            {
+                var otherEpochEndOffset = i < other.Count - 1 ? other[i + 1].StartOffset : otherEndOffset;
+                return Math.Min(ownEnd.EndOffset, otherEpochEndOffset);
+            }
         }
         return 0;
     }
 
-    /// <summary>Corrects the list by the batches of a restored range, which it may have been rebuilt without.</summary>
+    /// <summary>Corrects the list after a range was restored: it may have been rebuilt without those batches.</summary>
     /// <param name="seen">The first batch of each epoch in the range.</param>
     internal void Restore(IReadOnlyList<EpochStart> seen, long endOffset, long logStartOffset)
     {
-        var isRight = seen.All(first => first.StartOffset < logStartOffset || EpochOf(first.StartOffset) == first.Epoch);
-        if (seen[0].Epoch < 0 || (isRight && EpochOf(endOffset - 1) == seen[^1].Epoch)) return;
+        var matchesEpochStarts = seen.All(
+            start => start.StartOffset < logStartOffset || EpochOf(start.StartOffset) == start.Epoch);
+        if (seen[0].Epoch < 0) return;
+        if (matchesEpochStarts && EpochOf(endOffset - 1) == seen[^1].Epoch) return;
+
         var before = _starts.Where(start => start.StartOffset < seen[0].StartOffset && start.Epoch <= seen[0].Epoch);
         var after = _starts.Where(start => start.StartOffset >= endOffset && start.Epoch > seen[^1].Epoch);
         Replace([.. before.Concat(seen).Concat(after).DistinctBy(start => start.Epoch)]);
@@ -171,7 +178,12 @@ public sealed class LeaderEpochs
         foreach (var entry in entries)
         {
             if (!TextCheckpoint.TryInt(entry[0], out var epoch) || !TextCheckpoint.TryLong(entry[1], out var offset)) return false;
-            if (starts.Count > 0 && (epoch <= starts[^1].Epoch || offset < starts[^1].StartOffset)) return false;
+            if (starts.Count > 0)
+            {
+                var previous = starts[^1];
+                if (epoch <= previous.Epoch || offset < previous.StartOffset) return false;
+            }
+
             starts.Add(new EpochStart(epoch, offset));
         }
         _starts = starts.ToImmutable();

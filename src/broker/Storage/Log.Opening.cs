@@ -1,6 +1,6 @@
 namespace Milena.Storage;
 
-// How a log comes from its files: at a start, and again after an interruption.
+// Opening a log from its files: at startup, and again after an interruption.
 public sealed partial class Log
 {
     /// <summary>
@@ -34,7 +34,9 @@ public sealed partial class Log
             if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers.States };
             var log = new Log(new LogFolder(folder, topicPartition, settings, environment), loaded, recovery);
             log.ReportRecovery();
-            // The checkpoints that prove a loss are lowered next. The recovery point may also rise, and the next start then trusts the summary.
+
+            // Write the summary now. The caller is about to lower the checkpoints that prove a loss. It may also raise
+            // the recovery point, and the next startup then trusts the summary.
             if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary) log._completeness.WriteSummary();
             return log;
         }
@@ -83,11 +85,12 @@ public sealed partial class Log
             throw new IOException($"'{Folder}' holds records up to offset {reopened.LogEndOffset}, and {LogEndOffset} were written.");
         }
 
-        // Producers are about to retry. The files do not tell all their batches in flight, nor that one with old timestamps is still active.
+        // Producers are about to retry. The files record neither all their batches in flight, nor that a producer with
+        // old timestamps is still active.
         foreach (var producer in reopened._producers.States.Producers.Values)
         {
             producer.AppendedAt = Environment.MonotonicNow;
-            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var before)) producer.RecallFrom(before);
+            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var previousState)) producer.RecallFrom(previousState);
         }
 
         reopened._folder.IsNew = _folder.IsNew;

@@ -90,7 +90,18 @@ public sealed partial class Log : IDisposable
     public int SegmentCount => Segments.All.Length;
 
     /// <summary>The index of this log's keys. It is empty and has no files until its owner advances it.</summary>
-    public KeyIndex Keys => _keys ?? Interlocked.CompareExchange(ref _keys, new KeyIndex(this), null) ?? _keys;
+    public KeyIndex Keys
+    {
+        get
+        {
+            if (_keys is null)
+            {
+                Interlocked.CompareExchange(ref _keys, new KeyIndex(this), null);
+            }
+
+            return _keys;
+        }
+    }
 
     internal LogEnvironment Environment => _folder.Environment;
     internal bool IsClosed => _folder.IsClosed;
@@ -112,7 +123,7 @@ public sealed partial class Log : IDisposable
     /// <summary>Like <see cref="WriteTopicId"/> for a new log, whose first flush does the syncs.</summary>
     internal void BindNew(Guid topicId, TopicIdFile ids) => _folder.GuardWrite(() =>
     {
-        if (TopicId is { } bound && bound != topicId) throw new InvalidOperationException($"'{Folder}' belongs to another topic.");
+        if (TopicId is { } boundTopicId && boundTopicId != topicId) throw new InvalidOperationException($"'{Folder}' belongs to another topic.");
         _folder.IsNew = true;
         PartitionMetadata.Create(_folder.Disk, Folder, topicId);
         ids.Record(TopicPartition.Topic, topicId);
@@ -207,7 +218,7 @@ public sealed partial class Log : IDisposable
         var isNew = LeaderEpochs.Assign(epoch, LogEndOffset);
         // If a replica becomes leader before it has caught up, lower its purged offset to its log end offset. The records that it writes from there
         // on are not those that were compacted on the former leader.
-        if (isNew) Compaction.Purged.Update(own => Math.Min(own, LogEndOffset));
+        if (isNew) Compaction.Purged.Update(purgedOffset => Math.Min(purgedOffset, LogEndOffset));
         if (Invariant.Enabled) CheckInvariants();
     });
 
@@ -247,7 +258,8 @@ public sealed partial class Log : IDisposable
     /// <remarks>As <see cref="AppendAsFollower"/>. The topic's limits and its producers' sequences are not checked.</remarks>
     public AppendResult AppendMirrored(Span<byte> batches, int leaderEpoch)
     {
-        for (var rest = batches; RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length;)
+        var rest = batches;
+        while (RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
         {
             RecordBatchHeader.SetLeaderEpoch(rest, leaderEpoch);
             rest = rest[header.SizeInBytes..];
@@ -463,7 +475,7 @@ public sealed partial class Log : IDisposable
     public void AdoptPurgedOffset(long ofSource)
     {
         if (HasMissedTombstones(ofSource)) throw new InvalidOperationException($"The log of {TopicPartition} has missed tombstones.");
-        _folder.GuardWrite(() => Compaction.Purged.Update(own => Math.Max(ofSource, Math.Min(own, LogEndOffset))));
+        _folder.GuardWrite(() => Compaction.Purged.Update(purgedOffset => Math.Max(ofSource, Math.Min(purgedOffset, LogEndOffset))));
     }
 
     // Damage and repair
@@ -532,7 +544,8 @@ public sealed partial class Log : IDisposable
         var epoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
         while (LogEndOffset < offset)
         {
-            var result = AppendAsFollower(EmptyBatch.Create(LogEndOffset, (int)Math.Min(offset - LogEndOffset, int.MaxValue), epoch));
+            var offsetCount = (int)Math.Min(offset - LogEndOffset, int.MaxValue);
+            var result = AppendAsFollower(EmptyBatch.Create(LogEndOffset, offsetCount, epoch));
             if (result.Error != ErrorCode.None) throw new InvalidOperationException(result.Message);
         }
         // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.

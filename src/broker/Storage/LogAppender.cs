@@ -55,7 +55,8 @@ internal sealed class LogAppender(
     public RecordBatchHeader Stamp(Span<byte> batch, in RecordBatchHeader header, int leaderEpoch, long pendingRecords)
     {
         // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a descending epoch could not be read.
-        var stamped = header with { BaseOffset = offsets.End + pendingRecords, LeaderEpoch = Math.Max(leaderEpoch, epochs.Latest ?? leaderEpoch) };
+        var epoch = Math.Max(leaderEpoch, epochs.Latest ?? leaderEpoch);
+        var stamped = header with { BaseOffset = offsets.End + pendingRecords, LeaderEpoch = epoch };
         RecordBatchHeader.SetBaseOffset(batch, stamped.BaseOffset);
         RecordBatchHeader.SetLeaderEpoch(batch, stamped.LeaderEpoch);
         return stamped;
@@ -84,7 +85,8 @@ internal sealed class LogAppender(
 
     public AppendResult ResultOf(in RecordBatchHeader header)
     {
-        var appendTime = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : RecordBatchHeader.None;
+        var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
+        var appendTime = hasAppendTime ? header.MaxTimestamp : RecordBatchHeader.None;
         return new AppendResult(ErrorCode.None, header.BaseOffset, header.LastOffset, offsets.Start, appendTime, IsDuplicate: false, null);
     }
 
@@ -94,7 +96,8 @@ internal sealed class LogAppender(
         folder.ThrowIfUnusable();
         var error = ValidateFetched(batches, leaderEpoch, out var validBytes, out var message);
         if (error != ErrorCode.None) return Reject(error, message);
-        if (validBytes == 0) return new AppendResult(ErrorCode.None, -1, -1, offsets.Start, -1, IsDuplicate: false, null);
+        if (validBytes == 0) return CreateResultWithoutOffsets(ErrorCode.None, message: null);
+
         RecordBatchHeader.TryRead(batches, out var first);
         try
         {
@@ -104,7 +107,15 @@ internal sealed class LogAppender(
         {
             throw FailAppend(failure);
         }
-        return new AppendResult(ErrorCode.None, first.BaseOffset, offsets.End - 1, offsets.Start, -1, IsDuplicate: false, null);
+
+        return new AppendResult(
+            ErrorCode.None,
+            first.BaseOffset,
+            LastOffset: offsets.End - 1,
+            LogStartOffset: offsets.Start,
+            LogAppendTimeMs: -1,
+            IsDuplicate: false,
+            Message: null);
     }
 
     public void RollAt(long baseOffset)
@@ -119,8 +130,8 @@ internal sealed class LogAppender(
         // An empty segment that cannot hold the next offset is replaced rather than kept.
         lock (segments.Lock)
         {
-            var kept = previous.Size == 0 ? segments.All[..^1] : segments.All;
-            segments.All = [.. kept, segment];
+            var keptSegments = previous.Size == 0 ? segments.All[..^1] : segments.All;
+            segments.All = [.. keptSegments, segment];
             if (previous.Size == 0) segments.MarkForDeletion(previous);
         }
         RenewRollJitter();
@@ -129,18 +140,29 @@ internal sealed class LogAppender(
 
     public void RenewRollJitter() => _rollJitterMs = NextRollJitter(folder);
 
-    private static long NextRollJitter(LogFolder folder) => folder.Settings.SegmentJitterMs <= 0
-        ? 0
-        : folder.Environment.NextRandom() % Math.Max(1, Math.Min(folder.Settings.SegmentJitterMs, folder.Settings.SegmentMs));
+    private static long NextRollJitter(LogFolder folder)
+    {
+        if (folder.Settings.SegmentJitterMs <= 0)
+        {
+            return 0;
+        }
+
+        var maxJitterMs = Math.Min(folder.Settings.SegmentJitterMs, folder.Settings.SegmentMs);
+        return folder.Environment.NextRandom() % Math.Max(1, maxJitterMs);
+    }
 
     private static EndTransactionMarker? MarkerOf(in RecordBatchHeader header, ReadOnlySpan<byte> batch) =>
         header.IsControl && EndTransactionMarker.TryRead(batch, out var marker) ? marker : null;
 
-    private AppendResult Reject(ErrorCode error, string? message) => new(error, -1, -1, offsets.Start, -1, IsDuplicate: false, message);
+    private AppendResult Reject(ErrorCode error, string? message) => CreateResultWithoutOffsets(error, message);
+
+    private AppendResult CreateResultWithoutOffsets(ErrorCode error, string? message) =>
+        new(error, BaseOffset: -1, LastOffset: -1, offsets.Start, LogAppendTimeMs: -1, IsDuplicate: false, message);
 
     private AppendResult ResultOfDuplicate(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in ProducerBatch original)
     {
-        if (folder.Settings is { MayShareProducerIds: true } or { OwnFromEpoch: > 0 } && HasOtherRecords(original, batch))
+        var mayShareProducerIds = folder.Settings is { MayShareProducerIds: true } or { OwnFromEpoch: > 0 };
+        if (mayShareProducerIds && HasOtherRecords(original, batch))
         {
             return Reject(
                 ErrorCode.OutOfOrderSequenceNumber,
@@ -150,22 +172,34 @@ internal sealed class LogAppender(
         return new(ErrorCode.None, original.FirstOffset, original.LastOffset, offsets.Start, original.Timestamp, IsDuplicate: true, null);
     }
 
-    // A running producer cannot be made to take a new id. One that got its id here before the first mirror may share it with one of the source, so
-    // equal sequences do not prove a duplicate. Timestamps are left out, because some clients set them again when they retry.
+    // A running producer cannot be made to take a new id. If it got its id here before mirroring began, a producer of
+    // the source cluster may have the same id, so equal sequences do not prove a duplicate. Timestamps are not
+    // compared, because some clients set them again when they retry.
     private bool HasOtherRecords(in ProducerBatch stored, ReadOnlySpan<byte> batch)
     {
         using var slice = reader.Read(stored.FirstOffset, stored.LastOffset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
         if (slice is null) return false;
-        var sent = new Dictionary<long, (ulong Key, ulong Value)>();
+        var sentHashes = new Dictionary<long, (ulong Key, ulong Value)>();
         var firstOffset = stored.FirstOffset;
         LogReplay.Run(batch, from: long.MinValue, (in _, in record) =>
-            sent[firstOffset + record.OffsetDelta] = (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value)));
+        {
+            sentHashes[firstOffset + record.OffsetDelta] = HashRecord(record);
+        });
+
         var differs = false;
         LogReplay.Run(slice.ToArray(), firstOffset, (in header, in record) =>
-            differs |= sent.TryGetValue(header.BaseOffset + record.OffsetDelta, out var hashes)
-                && hashes != (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value)));
+        {
+            var offset = header.BaseOffset + record.OffsetDelta;
+            if (sentHashes.TryGetValue(offset, out var hashes) && hashes != HashRecord(record))
+            {
+                differs = true;
+            }
+        });
         return differs;
     }
+
+    private static (ulong Key, ulong Value) HashRecord(in RecordView record) =>
+        (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value));
 
     /// <param name="validBytes">Without an error, the length of the batches that are to be appended.</param>
     private ErrorCode ValidateFetched(ReadOnlySpan<byte> batches, int leaderEpoch, out int validBytes, out string? message)
@@ -211,19 +245,22 @@ internal sealed class LogAppender(
     // Writes the batches in as few writes as segment boundaries allow.
     private void AppendRuns(ReadOnlySpan<byte> batches)
     {
-        int runStart = 0, at = 0;
-        while (at < batches.Length)
+        var runStart = 0;
+        var position = 0;
+        while (position < batches.Length)
         {
-            RecordBatchHeader.TryRead(batches[at..], out var header);
-            if (ShouldRoll(header, pendingBytes: at - runStart))
+            RecordBatchHeader.TryRead(batches[position..], out var header);
+            if (ShouldRoll(header, pendingBytes: position - runStart))
             {
-                WriteRun(batches[runStart..at]);
-                runStart = at;
+                WriteRun(batches[runStart..position]);
+                runStart = position;
                 // Roll at the log end offset, so that a gap left by compaction falls inside the new segment. Recovery would mistake a gap between two
                 // segments for records lost in a crash.
-                RollAt(header.LastOffset - offsets.End <= int.MaxValue ? offsets.End : header.BaseOffset);
+                var fitsRelativeOffset = header.LastOffset - offsets.End <= int.MaxValue;
+                var baseOffset = fitsRelativeOffset ? offsets.End : header.BaseOffset;
+                RollAt(baseOffset);
             }
-            at += header.SizeInBytes;
+            position += header.SizeInBytes;
         }
         WriteRun(batches[runStart..]);
     }
@@ -235,16 +272,17 @@ internal sealed class LogAppender(
         WriteRecords(active, run);
         var start = active.Size;
         RecordBatchHeader header = default;
-        for (var at = 0; at < run.Length; at += header.SizeInBytes)
+        for (var position = 0; position < run.Length; position += header.SizeInBytes)
         {
-            RecordBatchHeader.TryRead(run[at..], out header);
+            RecordBatchHeader.TryRead(run[position..], out header);
             epochs.Assign(header.LeaderEpoch, header.BaseOffset);
-            Index(active, header, MarkerOf(header, run.Slice(at, header.SizeInBytes)), start + at);
+            var marker = MarkerOf(header, run.Slice(position, header.SizeInBytes));
+            Index(active, header, marker, start + position);
         }
         segments.Publish(header.NextOffset, start + run.Length);
     }
 
-    /// <summary>Nothing in memory knows of the batches yet, so the log can go on after a shortage.</summary>
+    /// <summary>No state in memory refers to the batches yet, so the log stays usable after a shortage.</summary>
     private void WriteRecords(Segment active, ReadOnlySpan<byte> batches)
     {
         try
@@ -291,14 +329,30 @@ internal sealed class LogAppender(
         if (active.Offsets.Count >= settings.SegmentIndexBytes / OffsetIndex.EntryBytes) return true;
         // Keep space for the entry that is added when the segment is sealed.
         if (active.Times.Count >= (settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1) return true;
-        var ageMs = active.FirstTimestamp is { } first && header.MaxTimestamp >= 0
-            ? header.MaxTimestamp - first
-            : folder.Environment.NowMs - active.CreatedMs;
+
+        return GetSegmentAgeMs(active, header) > GetMaxSegmentAgeMs(settings) - _rollJitterMs;
+    }
+
+    /// <summary>Measured by record timestamps if there are any, and otherwise by the clock.</summary>
+    private long GetSegmentAgeMs(Segment segment, in RecordBatchHeader nextBatch)
+    {
+        if (segment.FirstTimestamp is { } firstTimestamp && nextBatch.MaxTimestamp >= 0)
+        {
+            return nextBatch.MaxTimestamp - firstTimestamp;
+        }
+
+        return folder.Environment.NowMs - segment.CreatedMs;
+    }
+
+    private static long GetMaxSegmentAgeMs(LogSettings settings)
+    {
         // Only sealed segments are compacted, so max.compaction.lag.ms also limits the age of the active segment.
-        var maxAgeMs = settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
-            ? Math.Min(settings.SegmentMs, settings.MaxCompactionLagMs)
-            : settings.SegmentMs;
-        return ageMs > maxAgeMs - _rollJitterMs;
+        if (settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+        {
+            return Math.Min(settings.SegmentMs, settings.MaxCompactionLagMs);
+        }
+
+        return settings.SegmentMs;
     }
 
     /// <returns>The exception to throw, after the bytes of the failed write are removed.</returns>

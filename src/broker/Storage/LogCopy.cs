@@ -18,9 +18,21 @@ public sealed class LogCopy(Log source, Log target)
     /// <summary>
     /// Whether <paramref name="other"/> holds every record of <paramref name="log"/>, apart from those below its own log start offset.
     /// </summary>
-    public static bool IsPartOf(Log log, Log other) => log.LogEndOffset == log.LogStartOffset
-        || (log.LeaderEpochs.Latest is { } epoch && other.EndOffsetForEpoch(epoch) is var end
-            && end.Epoch == epoch && end.EndOffset >= log.LogEndOffset);
+    public static bool IsPartOf(Log log, Log other)
+    {
+        if (log.LogEndOffset == log.LogStartOffset)
+        {
+            return true;
+        }
+
+        if (log.LeaderEpochs.Latest is not { } epoch)
+        {
+            return false;
+        }
+
+        var otherEnd = other.EndOffsetForEpoch(epoch);
+        return otherEnd.Epoch == epoch && otherEnd.EndOffset >= log.LogEndOffset;
+    }
 
     /// <summary>Copies the next batches, without making them durable.</summary>
     /// <param name="maxBytes">An approximate limit: a larger batch is copied whole.</param>
@@ -30,7 +42,8 @@ public sealed class LogCopy(Log source, Log target)
     public bool Step(int maxBytes)
     {
         var truncations = source.Segments.Truncations;
-        if (CutWhatParts())
+        var wasTruncated = CutWhatParts();
+        if (wasTruncated)
         {
             // Flush the truncation. Otherwise a crash could bring the removed records back, below those that are copied next.
             target.Flush();
@@ -40,18 +53,19 @@ public sealed class LogCopy(Log source, Log target)
         ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, source);
         if (info.Error == ErrorCode.CorruptMessage)
             throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
-        var purged = source.PurgedOffset;
-        if (target.MustAdoptPurgedOffset(purged))
+        var purgedOffset = source.PurgedOffset;
+        if (target.MustAdoptPurgedOffset(purgedOffset))
         {
-            if (target.HasMissedTombstones(purged)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
+            if (target.HasMissedTombstones(purgedOffset)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
             target.Flush();
-            target.AdoptPurgedOffset(purged);
+            target.AdoptPurgedOffset(purgedOffset);
             return true;
         }
         if (target.LogEndOffset < from)
         {
             // The source starts above the target's end. If it starts inside a batch, the whole batch is copied.
-            target.TruncateFullyAndStartAt(slice is null ? from : info.Start.Offset);
+            var startOffset = slice is null ? from : info.Start.Offset;
+            target.TruncateFullyAndStartAt(startOffset);
             target.Flush();
         }
         if (target.Settings.OwnFromEpoch != source.Settings.OwnFromEpoch) target.UpdateSettings(source.Settings);
@@ -83,11 +97,11 @@ public sealed class LogCopy(Log source, Log target)
         var buffer = BytePool.Rent(slice.Length);
         try
         {
-            var read = slice.Read(0, buffer.AsSpan(0, slice.Length));
+            var bytesRead = slice.Read(0, buffer.AsSpan(0, slice.Length));
             if (source.Segments.Truncations != truncations) return false;
-            var result = target.AppendAsFollower(buffer.AsSpan(0, read));
+            var result = target.AppendAsFollower(buffer.AsSpan(0, bytesRead));
             if (result.Error != ErrorCode.None) throw new InvalidDataException(result.Message);
-            Copied += read;
+            Copied += bytesRead;
             return true;
         }
         finally
@@ -100,22 +114,28 @@ public sealed class LogCopy(Log source, Log target)
     /// <returns>Whether anything was removed.</returns>
     private bool CutWhatParts()
     {
-        var before = target.LogEndOffset;
+        var previousEndOffset = target.LogEndOffset;
         while (target.LeaderEpochs.Latest is { } epoch)
         {
-            var theirs = source.EndOffsetForEpoch(epoch);
-            if (theirs.Epoch == epoch && theirs.EndOffset >= target.LogEndOffset) return target.LogEndOffset != before;
-            if (theirs == EpochEnd.Unknown)
+            var sourceEnd = source.EndOffsetForEpoch(epoch);
+            if (sourceEnd.Epoch == epoch && sourceEnd.EndOffset >= target.LogEndOffset) return target.LogEndOffset != previousEndOffset;
+            if (sourceEnd == EpochEnd.Unknown)
             {
                 target.TruncateFullyAndStartAt(source.LogStartOffset);
                 return true;
             }
-            var own = target.EndOffsetForEpoch(theirs.Epoch);
-            target.TruncateTo(Math.Min(target.LogEndOffset, own.Epoch == theirs.Epoch ? Math.Min(own.EndOffset, theirs.EndOffset) : own.EndOffset));
+            var targetEnd = target.EndOffsetForEpoch(sourceEnd.Epoch);
+            var truncationOffset = targetEnd.EndOffset;
+            if (targetEnd.Epoch == sourceEnd.Epoch)
+            {
+                truncationOffset = Math.Min(targetEnd.EndOffset, sourceEnd.EndOffset);
+            }
+
+            target.TruncateTo(Math.Min(target.LogEndOffset, truncationOffset));
         }
         // The target has no leader epochs. Only very old Kafka versions wrote batches without them.
-        var end = source.LogEndOffset;
-        if (end < target.LogEndOffset) target.TruncateTo(end);
-        return target.LogEndOffset != before;
+        var sourceEndOffset = source.LogEndOffset;
+        if (sourceEndOffset < target.LogEndOffset) target.TruncateTo(sourceEndOffset);
+        return target.LogEndOffset != previousEndOffset;
     }
 }

@@ -21,7 +21,7 @@ public sealed partial class LogDirectory
     {
         lock (_opening)
         {
-            if (_futures.TryGetValue(topicPartition, out var open) && open.TopicId == topicId) return open;
+            if (_futures.TryGetValue(topicPartition, out var existingLog) && existingLog.TopicId == topicId) return existingLog;
             DeleteFuture(topicPartition);
             var folder = _folders.ChooseFuturePath(topicPartition);
             Log? log = null;
@@ -31,7 +31,8 @@ public sealed partial class LogDirectory
                 log.WriteTopicId(topicId);
                 _topicIds.Record(topicPartition.Topic, topicId);
                 _environment.Disk.SyncFolder(FullPath);
-                return _futures[topicPartition] = log;
+                _futures[topicPartition] = log;
+                return log;
             }
             catch (Exception error) when (error.IsShortage())
             {

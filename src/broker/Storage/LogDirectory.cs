@@ -29,7 +29,10 @@ public sealed partial class LogDirectory : IDisposable
     /// <summary>Fewer logs are synced one by one after a crash, because a sync of the volume also waits for other programs' files.</summary>
     internal const int MinLogsForVolumeSync = 200;
 
-    /// <summary>Further logs hold no file descriptor until they are used. These are a reserve for the time when descriptors run out.</summary>
+    /// <summary>
+    /// Logs beyond this number hold no file descriptor until they are used. The descriptors of the first logs are a
+    /// reserve, which is freed when descriptors run out.
+    /// </summary>
     internal const int MaxUnusedOpenLogs = 200;
 
     private readonly LogEnvironment _environment;
@@ -39,7 +42,7 @@ public sealed partial class LogDirectory : IDisposable
     private readonly PartitionFolders _folders;
     private readonly Lock _opening = new();
 
-    // One lock, because each new log asks for the count, which takes all locks.
+    // Concurrency level 1, because each new log reads Count, which takes all of the dictionary's locks.
     private readonly ConcurrentDictionary<TopicPartition, Log> _logs = new(concurrencyLevel: 1, capacity: 0);
 
     private LogDirectory(string path, MetaProperties identity, LogEnvironment environment, IDisposable directoryLock)
@@ -51,9 +54,12 @@ public sealed partial class LogDirectory : IDisposable
         _checkpoints = new DirectoryCheckpoints(environment, path, () => _logs.Select(entry => entry.Value));
         _topicIds = new TopicIdFile(environment.Disk, path, _logs);
         _folders = new PartitionFolders(environment, path);
-        var marker = Path.Combine(path, CleanShutdownFile);
-        WasCleanShutdown = environment.Disk.FileExists(marker);
-        PreviousBrokerEpoch = WasCleanShutdown ? ReadBrokerEpoch(environment.Disk.ReadAll(marker)) : null;
+        var markerPath = Path.Combine(path, CleanShutdownFile);
+        WasCleanShutdown = environment.Disk.FileExists(markerPath);
+        if (WasCleanShutdown)
+        {
+            PreviousBrokerEpoch = ReadBrokerEpoch(environment.Disk.ReadAll(markerPath));
+        }
     }
 
     public string FullPath { get; }
@@ -83,13 +89,13 @@ public sealed partial class LogDirectory : IDisposable
     {
         directory = null;
         path = Path.GetFullPath(path);
-        IDisposable? held = null;
+        IDisposable? directoryLock = null;
         try
         {
             var disk = environment.Disk;
             disk.CreateFolder(path);
-            held = disk.TryLock(Path.Combine(path, LockFile));
-            if (held is null)
+            directoryLock = disk.TryLock(Path.Combine(path, LockFile));
+            if (directoryLock is null)
             {
                 problem = $"The log directory '{path}' is already in use by another process.";
                 return false;
@@ -97,16 +103,18 @@ public sealed partial class LogDirectory : IDisposable
             var isNew = !disk.FileExists(Path.Combine(path, MetaProperties.FileName));
             if (!TryIdentify(disk, path, clusterId, nodeId, environment, out var identity, out problem))
             {
-                held.Dispose();
+                directoryLock.Dispose();
                 return false;
             }
-            directory = new LogDirectory(path, identity!, environment, held) { IsNew = isNew };
+            directory = new LogDirectory(path, identity!, environment, directoryLock) { IsNew = isNew };
             return true;
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            held?.Dispose();
-            // A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.
+            directoryLock?.Dispose();
+
+            // Rethrow a shortage, so that startup waits until it ends. A full disk may stay full, so it counts as
+            // failed instead, and does not delay the node's other disks.
             if (Shortages.Classify(error) is not (Shortage.None or Shortage.Space)) throw;
             environment.Errors.DiskFailed(path, error);
             problem = $"The log directory '{path}' cannot be used: {error.Message}";
@@ -149,20 +157,20 @@ public sealed partial class LogDirectory : IDisposable
     /// <param name="threads">The broker's <c>num.recovery.threads.per.data.dir</c>.</param>
     public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => Guarded(() =>
     {
-        var found = FolderScan.Take(_environment.Disk, FullPath);
-        foreach (var folder in found.ToDelete) _folders.DeleteMarked(folder);
-        MissingLogs = _checkpoints.KnownEnds.ExceptBy(found.Partitions.Keys, entry => entry.Key).ToDictionary();
-        Recover(found.Partitions, settings, threads);
+        var scan = FolderScan.Take(_environment.Disk, FullPath);
+        foreach (var folder in scan.ToDelete) _folders.DeleteMarked(folder);
+        MissingLogs = _checkpoints.KnownEnds.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
+        Recover(scan.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat new records at those offsets as
         // durable, committed or compacted.
         foreach (var log in _logs.Values) _checkpoints.Lower(log);
         _checkpoints.ReplaceLost();
-        InParallel(found.Futures, threads, folder => LoadFuture(folder, settings));
+        InParallel(scan.Futures, threads, folder => LoadFuture(folder, settings));
         // Delete the marker only now. Opening a cleanly closed log does not change it, so the marker stays valid during loading.
         _environment.Disk.DeleteFile(Path.Combine(FullPath, CleanShutdownFile));
         _environment.Disk.SyncFolder(FullPath);
         var repaired = _logs.Values.Where(log => !log.Recovery.IsClean).ToImmutableDictionary(log => log.TopicPartition, log => log.Recovery);
-        return new LoadReport(found.Stray, found.Unknown, found.ToDelete, repaired);
+        return new LoadReport(scan.Stray, scan.Unknown, scan.ToDelete, repaired);
     });
 
     /// <summary>Creates or opens one partition's log; the folder's name is made durable.</summary>
@@ -171,12 +179,20 @@ public sealed partial class LogDirectory : IDisposable
     {
         lock (_opening)
         {
-            if (_logs.TryGetValue(topicPartition, out var open)) return open;
+            if (_logs.TryGetValue(topicPartition, out var existingLog)) return existingLog;
             ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
             var folder = _folders.ChoosePath(topicPartition);
-            var log = _environment.Disk.FolderExists(folder)
-                ? Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown))
-                : CreateLog(topicPartition, folder, settings);
+            Log log;
+            if (_environment.Disk.FolderExists(folder))
+            {
+                var recovery = _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown);
+                log = Log.Open(folder, settings, _environment, recovery);
+            }
+            else
+            {
+                log = CreateLog(topicPartition, folder, settings);
+            }
+
             if (syncsName) _environment.Disk.SyncFolder(FullPath);
             Add(log);
             return log;
@@ -265,9 +281,12 @@ public sealed partial class LogDirectory : IDisposable
         try
         {
             // Close in parallel: syncing many files at once costs the disk little more than syncing one.
-            Parallel.ForEach(_logs.Values.Concat(_futures.Values), new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads }, TryClose);
+            var options = new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads };
+            Parallel.ForEach(GetLogsAndFutures(), options, TryClose);
             FinishRemovals();
-            if (_logs.Values.Concat(_futures.Values).All(log => log.Failure is null) && !_folders.HasUnmarkedFolders)
+
+            var isCleanShutdown = GetLogsAndFutures().All(log => log.Failure is null) && !_folders.HasUnmarkedFolders;
+            if (isCleanShutdown)
             {
                 Guarded(_checkpoints.Write);
                 Guarded(() => WriteMarker(brokerEpoch));
@@ -283,9 +302,11 @@ public sealed partial class LogDirectory : IDisposable
     public void Dispose()
     {
         if (!_checkpoints.Close()) return;
-        foreach (var log in _logs.Values.Concat(_futures.Values)) log.Dispose();
+        foreach (var log in GetLogsAndFutures()) log.Dispose();
         _lock.Dispose();
     }
+
+    private IEnumerable<Log> GetLogsAndFutures() => _logs.Values.Concat(_futures.Values);
 
     private Log CreateLog(TopicPartition partition, string folder, LogSettings settings)
     {
@@ -311,8 +332,8 @@ public sealed partial class LogDirectory : IDisposable
 
     private void Recover(IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
     {
-        var syncsTogether = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
-        using var volume = syncsTogether ? _environment.Disk.TryOpenVolume(FullPath) : null;
+        var syncsWholeVolume = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
+        using var volume = syncsWholeVolume ? _environment.Disk.TryOpenVolume(FullPath) : null;
         try
         {
             InParallel(folders.Keys, threads, partition =>
@@ -370,7 +391,12 @@ public sealed partial class LogDirectory : IDisposable
         try
         {
             using var json = JsonDocument.Parse(marker);
-            return json.RootElement.TryGetProperty("brokerEpoch", out var epoch) && epoch.TryGetInt64(out var value) && value >= 0 ? value : null;
+            if (!json.RootElement.TryGetProperty("brokerEpoch", out var element) || !element.TryGetInt64(out var epoch))
+            {
+                return null;
+            }
+
+            return epoch >= 0 ? epoch : null;
         }
         catch (JsonException)
         {
@@ -379,8 +405,11 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    private void WriteMarker(long brokerEpoch) => _environment.Disk.Replace(
-        Path.Combine(FullPath, CleanShutdownFile), Encoding.UTF8.GetBytes($"{{\"version\":0,\"brokerEpoch\":{brokerEpoch}}}"), sync: true);
+    private void WriteMarker(long brokerEpoch)
+    {
+        var content = Encoding.UTF8.GetBytes($"{{\"version\":0,\"brokerEpoch\":{brokerEpoch}}}");
+        _environment.Disk.Replace(Path.Combine(FullPath, CleanShutdownFile), content, sync: true);
+    }
 
     private string? MoveAside(TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
     {
@@ -393,10 +422,10 @@ public sealed partial class LogDirectory : IDisposable
     private static void InParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
     {
         var failures = new ConcurrentQueue<LogIOException>();
-        var left = new ConcurrentQueue<T>(items);
-        void Work()
+        var pendingItems = new ConcurrentQueue<T>(items);
+        void ProcessItems()
         {
-            while (left.TryDequeue(out var item))
+            while (pendingItems.TryDequeue(out var item))
             {
                 try
                 {
@@ -408,9 +437,16 @@ public sealed partial class LogDirectory : IDisposable
                 }
             }
         }
-        // Not on the thread pool, which the metadata quorum needs meanwhile.
-        Task.WaitAll(Enumerable.Range(0, Math.Min(left.Count, Math.Max(1, threads)))
-            .Select(_ => Task.Factory.StartNew(Work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+
+        // Use dedicated threads, because the metadata quorum needs the thread pool meanwhile.
+        var workers = new Task[Math.Min(pendingItems.Count, Math.Max(1, threads))];
+        for (var i = 0; i < workers.Length; i++)
+        {
+            workers[i] = Task.Factory.StartNew(
+                ProcessItems, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+
+        Task.WaitAll(workers);
         if (failures.TryPeek(out var failure)) throw failure;
     }
 

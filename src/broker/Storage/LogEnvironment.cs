@@ -49,7 +49,7 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     /// <returns>The exception to throw.</returns>
     public LogIOException ReportError(string logDirectory, string what, Exception error)
     {
-        if (error is LogIOException known) return known;
+        if (error is LogIOException reportedError) return reportedError;
         if (!error.IsShortage()) Errors.DiskFailed(logDirectory, error);
         return new LogIOException($"{what}: {error.Message}", error);
     }

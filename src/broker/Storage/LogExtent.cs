@@ -54,9 +54,20 @@ public sealed record LogExtent
     {
         if (endOffset >= bounds.EndOffset)
         {
-            return EndPosition == bounds.Size ? this : this with { EndPosition = bounds.Size, EndOffset = null };
+            if (EndPosition == bounds.Size)
+            {
+                return this;
+            }
+
+            return this with { EndPosition = bounds.Size, EndOffset = null };
         }
-        return endOffset == EndOffset ? this : this with { EndPosition = FindEndPosition(bounds, endOffset), EndOffset = endOffset };
+
+        if (endOffset == EndOffset)
+        {
+            return this;
+        }
+
+        return this with { EndPosition = FindEndPosition(bounds, endOffset), EndOffset = endOffset };
     }
 
     private int FindEndPosition(in SegmentBounds bounds, long endOffset)

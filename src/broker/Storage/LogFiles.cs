@@ -90,9 +90,13 @@ public static class LogFiles
     {
         const int UniqueDigits = 32;
         if (!name.EndsWith(suffix, StringComparison.Ordinal)) return false;
-        var marked = name.AsSpan(0, name.Length - suffix.Length);
-        var dot = marked.LastIndexOf('.');
-        return dot > 0 && marked.Length - dot - 1 == UniqueDigits && !marked[(dot + 1)..].ContainsAnyExcept("0123456789abcdef");
+
+        var stem = name.AsSpan(0, name.Length - suffix.Length);
+        var dot = stem.LastIndexOf('.');
+        if (dot <= 0) return false;
+
+        var uniqueId = stem[(dot + 1)..];
+        return uniqueId.Length == UniqueDigits && !uniqueId.ContainsAnyExcept("0123456789abcdef");
     }
 
     private static string Marked(TopicPartition topicPartition, Guid unique, string mark)

@@ -18,7 +18,11 @@ internal sealed class LogFlusher(
     public long RecoveryPoint => Volatile.Read(ref _recoveryPoint);
     public long FlushedOffset => Math.Max(Volatile.Read(ref _flushedOffset), RecoveryPoint);
     public bool MustFlush => offsets.End - FlushedOffset >= folder.Settings.FlushMessages;
-    public bool IsDue => offsets.End > RecoveryPoint && (MustFlush || RecoveryPoint < segments.Active.BaseOffset || HasIntervalPassed);
+    public bool IsDue => offsets.End > RecoveryPoint && HasReasonToFlush;
+
+    private bool HasReasonToFlush => MustFlush || HasUnsyncedSealedSegment || HasIntervalPassed;
+
+    private bool HasUnsyncedSealedSegment => RecoveryPoint < segments.Active.BaseOffset;
 
     private bool HasIntervalPassed =>
         offsets.End > FlushedOffset && folder.Environment.MonotonicMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
@@ -89,10 +93,12 @@ internal sealed class LogFlusher(
     private bool SyncRecords()
     {
         var truncations = segments.Truncations;
-        var target = offsets.End;
+        var targetOffset = offsets.End;
         var active = segments.Active;
-        if (active != _flushedSegment || truncations != _syncedTruncations || !epochs.IsSynced) return SyncAll(long.MaxValue);
-        if (target <= FlushedOffset || !active.TryAcquire()) return false;
+        var needsFullSync = active != _flushedSegment || truncations != _syncedTruncations || !epochs.IsSynced;
+        if (needsFullSync) return SyncAll(long.MaxValue);
+
+        if (targetOffset <= FlushedOffset || !active.TryAcquire()) return false;
         try
         {
             active.File.Sync();
@@ -101,8 +107,10 @@ internal sealed class LogFlusher(
         {
             segments.Release(active);
         }
-        // Recovery rebuilds the indexes of the segment that holds the recovery point. At the target it could be the next segment.
-        OnSynced(target, recoveryPoint: target - 1, truncations);
+
+        // The indexes are not synced, and recovery rebuilds only from the segment that holds the recovery point. So
+        // keep that point below the target offset, at which the next segment may begin.
+        OnSynced(targetOffset, recoveryPoint: targetOffset - 1, truncations);
         return true;
     }
 
@@ -111,17 +119,17 @@ internal sealed class LogFlusher(
     {
         var truncations = segments.Truncations;
         var active = segments.Active;
-        var target = Math.Min(upToOffset, offsets.End);
-        var from = RecoveryPoint;
+        var targetOffset = Math.Min(upToOffset, offsets.End);
+        var fromOffset = RecoveryPoint;
         // A truncation must be synced too, even though it leaves no records above the recovery point.
-        if (target <= from && truncations == _syncedTruncations) return false;
-        SyncSegments(from, target);
+        if (targetOffset <= fromOffset && truncations == _syncedTruncations) return false;
+        SyncSegments(fromOffset, targetOffset);
         folder.SyncIfNew();
         epochs.Sync();
         if (active != _flushedSegment || truncations != _syncedTruncations) completeness.WriteSummary();
         folder.Disk.SyncFolder(folder.FullPath);
-        if (target >= active.BaseOffset) _flushedSegment = active;
-        OnSynced(target, recoveryPoint: target, truncations);
+        if (targetOffset >= active.BaseOffset) _flushedSegment = active;
+        OnSynced(targetOffset, recoveryPoint: targetOffset, truncations);
         return true;
     }
 
@@ -140,19 +148,20 @@ internal sealed class LogFlusher(
 
     private void SyncSegments(long from, long to)
     {
-        var all = segments.All;
+        var allSegments = segments.All;
         // Start at the segment that holds the offset before the range, because a truncation may have shortened that segment.
-        for (var i = LogSegments.Floor(all, from - 1); i < all.Length && all[i].BaseOffset <= to; i++)
+        for (var i = LogSegments.Floor(allSegments, from - 1); i < allSegments.Length && allSegments[i].BaseOffset <= to; i++)
         {
-            if (!all[i].TryAcquire()) continue;
+            var segment = allSegments[i];
+            if (!segment.TryAcquire()) continue;
             try
             {
-                all[i].Sync();
-                SyncSnapshot(all[i].BaseOffset);
+                segment.Sync();
+                SyncSnapshot(segment.BaseOffset);
             }
             finally
             {
-                segments.Release(all[i]);
+                segments.Release(segment);
             }
         }
     }

@@ -97,12 +97,14 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
     /// <returns>The exception to throw. The log is marked as failed, unless it is closed or the error is a shortage.</returns>
     public LogIOException Fail(Exception error)
     {
-        if (error is LogIOException known) return known;
+        if (error is LogIOException reportedError) return reportedError;
         // The folder of a closed log may have been deleted or renamed before a late reader opened a file. That is no disk failure.
         if (_isClosed) return new LogIOException($"The log of {topicPartition} is closed.", error);
         if (error.IsShortage()) return new LogIOException($"The log of {topicPartition} cannot be used now: {error.Message}", error);
         var failure = new LogIOException($"The disk under {topicPartition} in '{fullPath}' failed: {error.Message}", error);
-        if (Interlocked.CompareExchange(ref _diskFailure, failure, null) is { } earlier) return earlier;
+        var earlierFailure = Interlocked.CompareExchange(ref _diskFailure, failure, null);
+        if (earlierFailure is not null) return earlierFailure;
+
         StorageEvents.Failed(environment.Logger, topicPartition, fullPath, error);
         environment.Errors.DiskFailed(Path.GetDirectoryName(fullPath)!, error);
         return failure;

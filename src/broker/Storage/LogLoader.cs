@@ -65,62 +65,50 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private bool DefersSync => recovery.CallerSyncs && _report.IsClean;
 
+    /// <summary>Whether the log is a replica that neither Kafka nor an earlier version wrote last.</summary>
+    private bool IsOwnReplica => recovery.IsReplica && !recovery.IsForeign;
+
     public LoadedLog Load()
     {
         _disk.CreateFolder(folder);
         var files = FolderRecovery.Run(_disk, folder);
         _hadSnapshots = files.Any(path => path.EndsWith(LogFiles.SnapshotSuffix, StringComparison.Ordinal));
-        _epochs = LeaderEpochs.Open(_disk, folder, out _epochsDamaged);
-        _storedEpochs = _epochs.Starts;
-        if (_epochsDamaged) StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
-        _summary = recovery is { IsReplica: true, IsForeign: false } ? LogSummary.TryRead(_disk, folder) : null;
-        _summaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
+        ReadEpochsAndSummary();
         var areEpochsIntact = _summary?.EpochsChecksum == _epochs.Checksum;
+
         FindSegments(files);
         var logEndOffset = RecoverSegments();
         SuspectShortenedSegments();
         var hasRestoredFiles = DistrustRestoredSegments();
-        var storedStart = StoredStartOffset(areEpochsIntact);
-        if (recovery.IsReplica) AddLostFirstSegment(storedStart, areEpochsIntact);
-        var logStartOffset = Math.Max(storedStart, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
+
+        var logStartOffset = RecoverLogStartOffset(areEpochsIntact);
         if (_segments.Count == 0 || logEndOffset < logStartOffset)
         {
             StartEmptyAt(logStartOffset);
             logEndOffset = logStartOffset;
         }
+
         KeyFiles.DeleteAbove(_disk, folder, files, logEndOffset);
-        var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
-        // After a crash, the list and the summary may agree and both be out of date.
-        var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
-        var latestEpoch = _epochsDamaged || _storedEpochs.IsEmpty || (recovery.CleanShutdown && !areEpochsIntact) ? null : _epochs.Latest;
-        var rebuildsEpochs = _epochsDamaged || (!trustsEpochs && !epochCheck.MatchesBatches());
-        if (rebuildsEpochs) epochCheck.Rebuild(latestEpoch);
-        else if (_epochsChanged) WriteReplayedEpochs(logEndOffset);
-        var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
-        _expectedEndOffset = ((long[])[_expectedEndOffset, recovery.RecoveryPoint, committedOffset, _summary?.ExpectedEndOffset ?? 0]).Max();
+        var hasRebuiltEpochs = VerifyOrRebuildEpochs(logStartOffset, logEndOffset, areEpochsIntact, hasRestoredFiles);
+        _expectedEndOffset = Math.Max(_expectedEndOffset, GetHighestStoredEndOffset());
         var hasLostEnd = recovery.IsReplica && _expectedEndOffset > logEndOffset;
-        // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had records from a
-        // partition that has lost them.
-        _epochs.TruncateFromEnd(recovery.CleanShutdown && (areEpochsIntact || _summary is null) ? logEndOffset + 1 : logEndOffset);
-        _epochs.TruncateFromStart(logStartOffset);
-        // A shutdown does not sync an epoch without records. The flush of its first batch must, or a recovery would cut that batch off.
-        if (_epochs.Starts is [.., var latest] && latest.StartOffset == logEndOffset) _epochs.MarkUnsynced();
-        var producersAreThere = _producersLoaded && _producers.EndOffset <= logEndOffset;
-        RebuildProducers(logEndOffset, force: !producersAreThere);
-        _producers.OnLogStart(logStartOffset);
-        if (recovery.KnownEndOffset is null) _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
-        DeleteSnapshotsAbove(logEndOffset);
+        TrimEpochs(logStartOffset, logEndOffset, areEpochsIntact);
+        RecoverProducers(logStartOffset, logEndOffset);
+
         _segments[^1].MakeWritable();
         SyncRebuilt();
         var gapsBelow = _summary?.GapsBelow ?? FindGapsOfKafka();
         foreach (var segment in _segments.SkipLast(1)) segment.File.TryClose();
-        return new LoadedLog(_segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report)
+
+        var isEndUnconfirmed = !recovery.CleanShutdown || recovery.CheckpointIsLost || hasRebuiltEpochs;
+        var mayHaveLostRecords = isEndUnconfirmed || hasLostEnd || _summary is { MayBeIncomplete: true };
+        return new LoadedLog(
+            _segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report)
         {
             GapsBelow = gapsBelow,
-            HasRebuiltEpochs = rebuildsEpochs,
+            HasRebuiltEpochs = hasRebuiltEpochs,
             HasStaleSummary = _segments.Exists(HasOtherTransactions),
-            MayBeIncomplete = recovery.IsReplica
-                && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || rebuildsEpochs || _summary is { MayBeIncomplete: true }),
+            MayBeIncomplete = recovery.IsReplica && mayHaveLostRecords,
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
         };
     }
@@ -132,12 +120,95 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _segments.Clear();
     }
 
+    private void ReadEpochsAndSummary()
+    {
+        _epochs = LeaderEpochs.Open(_disk, folder, out _epochsDamaged);
+        _storedEpochs = _epochs.Starts;
+        if (_epochsDamaged) StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
+
+        _summary = IsOwnReplica ? LogSummary.TryRead(_disk, folder) : null;
+        _summaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
+    }
+
+    private long RecoverLogStartOffset(bool areEpochsIntact)
+    {
+        var storedStart = StoredStartOffset(areEpochsIntact);
+        if (recovery.IsReplica) AddLostFirstSegment(storedStart, areEpochsIntact);
+
+        var firstBaseOffset = _segments.Count > 0 ? _segments[0].BaseOffset : 0;
+        return Math.Max(storedStart, firstBaseOffset);
+    }
+
+    /// <returns>True if the list of leader epochs was rebuilt from the batches.</returns>
+    private bool VerifyOrRebuildEpochs(
+        long logStartOffset, long logEndOffset, bool areEpochsIntact, bool hasRestoredFiles)
+    {
+        var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
+
+        // After a crash, the list and the summary may agree and both be out of date.
+        var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
+        var contradictsBatches = !_epochsDamaged && !trustsEpochs && !epochCheck.MatchesBatches();
+        if (_epochsDamaged || contradictsBatches)
+        {
+            var mayHaveChangedSinceShutdown = recovery.CleanShutdown && !areEpochsIntact;
+            var isLatestUnknown = _epochsDamaged || _storedEpochs.IsEmpty || mayHaveChangedSinceShutdown;
+            var latestEpoch = isLatestUnknown ? null : _epochs.Latest;
+            epochCheck.Rebuild(latestEpoch);
+            return true;
+        }
+
+        if (_epochsChanged)
+        {
+            WriteReplayedEpochs(logEndOffset);
+        }
+
+        return false;
+    }
+
+    /// <summary>The highest end offset that the log has had, according to the checkpoints and the summary.</summary>
+    private long GetHighestStoredEndOffset()
+    {
+        var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
+        var checkpointedOffset = Math.Max(recovery.RecoveryPoint, committedOffset);
+        return Math.Max(checkpointedOffset, _summary?.ExpectedEndOffset ?? 0);
+    }
+
+    private void TrimEpochs(long logStartOffset, long logEndOffset, bool areEpochsIntact)
+    {
+        // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had
+        // records from a partition that has lost them.
+        var contradictsSummary = _summary is not null && !areEpochsIntact;
+        var keepsEmptyLastEpoch = recovery.CleanShutdown && !contradictsSummary;
+        var truncationOffset = keepsEmptyLastEpoch ? logEndOffset + 1 : logEndOffset;
+        _epochs.TruncateFromEnd(truncationOffset);
+        _epochs.TruncateFromStart(logStartOffset);
+
+        // A shutdown does not sync an epoch without records. The flush of its first batch must sync it, or a recovery
+        // would cut that batch off.
+        if (_epochs.Starts is [.., var latest] && latest.StartOffset == logEndOffset) _epochs.MarkUnsynced();
+    }
+
+    private void RecoverProducers(long logStartOffset, long logEndOffset)
+    {
+        var canContinueReplay = _producersLoaded && _producers.EndOffset <= logEndOffset;
+        RebuildProducers(logEndOffset, force: !canContinueReplay);
+        _producers.OnLogStart(logStartOffset);
+        if (recovery.KnownEndOffset is null) _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
+        DeleteSnapshotsAbove(logEndOffset);
+    }
+
     private void WriteReplayedEpochs(long logEndOffset)
     {
-        var withRecords = new EpochHistory(_storedEpochs).TruncateFromEnd(logEndOffset).Starts;
-        if (!DefersSync || !_epochs.Starts.SequenceEqual(withRecords)) _epochs.Write(sync: false);
-        // The list of an idle leader ends with an epoch without records. Another crash would only drop that epoch again.
-        else if (withRecords.Length < _storedEpochs.Length) _epochs.DeferWrite();
+        var epochsWithRecords = new EpochHistory(_storedEpochs).TruncateFromEnd(logEndOffset).Starts;
+        if (!DefersSync || !_epochs.Starts.SequenceEqual(epochsWithRecords))
+        {
+            _epochs.Write(sync: false);
+        }
+        else if (epochsWithRecords.Length < _storedEpochs.Length)
+        {
+            // The list of an idle leader ends with an epoch without records. Another crash would only drop it again.
+            _epochs.DeferWrite();
+        }
     }
 
     // Sync before the first append, because the checkpointed recovery point claims that the rebuilt files are durable. Afterwards the whole log is
@@ -147,9 +218,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         if (_rebuilt.Count == 0) return;
         var segments = _rebuilt.Where(_segments.Contains).ToList();
         // Until the caller's sync, a crash makes the next start check the active segment again. It would trust the files of a sealed one.
-        if (DefersSync && segments is [var only] && only == _segments[^1])
+        if (DefersSync && segments is [var onlySegment] && onlySegment == _segments[^1])
         {
-            only.WriteRebuiltIndexes();
+            onlySegment.WriteRebuiltIndexes();
             return;
         }
         foreach (var segment in segments) segment.Sync();
@@ -159,13 +230,13 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void FindSegments(IReadOnlyList<string> files)
     {
-        var bases = new List<long>();
+        var baseOffsets = new List<long>();
         foreach (var path in files)
         {
-            if (LogFiles.TryParse(path, LogFiles.LogSuffix, out var baseOffset)) bases.Add(baseOffset);
+            if (LogFiles.TryParse(path, LogFiles.LogSuffix, out var baseOffset)) baseOffsets.Add(baseOffset);
         }
-        bases.Sort();
-        foreach (var baseOffset in bases)
+        baseOffsets.Sort();
+        foreach (var baseOffset in baseOffsets)
         {
             var segment = new Segment(_disk, folder, baseOffset, environment.NowMs);
             // No broker writes a segment above 2 GiB. The excess is cut off like a torn tail.
@@ -177,17 +248,19 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Marks the segments that are shorter than the summary says, or whose successor is gone, so that they are checked at once.</summary>
     private void SuspectShortenedSegments()
     {
-        var at = 0;
+        var index = 0;
         foreach (var summary in _summary?.Segments ?? [])
         {
-            while (at < _segments.Count - 1 && _segments[at + 1].BaseOffset <= summary.BaseOffset) at++;
-            if (at >= _segments.Count - 1 || summary.BaseOffset < _segments[at].BaseOffset) continue;
-            var segment = _segments[at];
+            while (index < _segments.Count - 1 && _segments[index + 1].BaseOffset <= summary.BaseOffset) index++;
+            if (index >= _segments.Count - 1 || summary.BaseOffset < _segments[index].BaseOffset) continue;
+            var segment = _segments[index];
             // The cleaner may have merged the two segments since the summary was written. The first one has another size then.
-            var isGone = segment.BaseOffset < summary.BaseOffset && SummaryOf(segment) is not null;
-            segment.IsSuspect |= isGone || (segment.BaseOffset == summary.BaseOffset && segment.Size < summary.Size);
+            var isSuccessorMissing = segment.BaseOffset < summary.BaseOffset && SummaryOf(segment) is not null;
+            var isShortened = segment.BaseOffset == summary.BaseOffset && segment.Size < summary.Size;
+            segment.IsSuspect |= isSuccessorMissing || isShortened;
+
             // Transactions that were aborted in the lost segment may have begun before it.
-            if (isGone && summary.TransactionsChecksum != 0) DistrustTransactions(segment);
+            if (isSuccessorMissing && summary.TransactionsChecksum != 0) DistrustTransactions(segment);
         }
     }
 
@@ -209,20 +282,40 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         segment.NeedsRewrite = true;
     }
 
-    /// <summary>The first leader epoch begins at the log start offset, and so stands in for a damaged checkpoint.</summary>
-    private long StoredStartOffset(bool areEpochsIntact) =>
-        recovery.LogStartIsLost && areEpochsIntact && _storedEpochs is [var first, ..] ? first.StartOffset : recovery.LogStartOffset;
+    private long StoredStartOffset(bool areEpochsIntact)
+    {
+        // The first leader epoch begins at the log start offset, and so can replace a damaged checkpoint.
+        if (recovery.LogStartIsLost && areEpochsIntact && _storedEpochs is [var firstEpoch, ..])
+        {
+            return firstEpoch.StartOffset;
+        }
+
+        return recovery.LogStartOffset;
+    }
+
+    /// <returns>Where the log began according to its summary or its leader epochs; null if neither tells.</returns>
+    private long? FindFormerFirstOffset(bool areEpochsIntact)
+    {
+        if (recovery.CleanShutdown && !areEpochsIntact && _summary?.Segments is [.., var lastSummary] summaries)
+        {
+            // A summary from before the last shutdown may name segments that retention has deleted since.
+            var isSummaryCurrent = _segments is [.., var active] && lastSummary.BaseOffset == active.BaseOffset;
+            if (isSummaryCurrent)
+            {
+                return summaries[0].BaseOffset;
+            }
+        }
+
+        return _storedEpochs.IsEmpty ? null : _storedEpochs[0].StartOffset;
+    }
 
     /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
     private void AddLostFirstSegment(long storedStart, bool areEpochsIntact)
     {
-        // A summary from before the last shutdown may name segments that retention has deleted since.
-        var usesSummary = recovery.CleanShutdown && !areEpochsIntact && _summary?.Segments is [.., var last]
-            && _segments is [.., var active] && last.BaseOffset == active.BaseOffset;
-        long? known = usesSummary && _summary?.Segments is [var first, ..] ? first.BaseOffset
-            : _storedEpochs is [var epoch, ..] ? epoch.StartOffset : null;
-        if (known is null || _segments.Count == 0) return;
-        var start = Math.Max(storedStart, known.Value);
+        var formerFirstOffset = FindFormerFirstOffset(areEpochsIntact);
+        if (formerFirstOffset is null || _segments.Count == 0) return;
+
+        var start = Math.Max(storedStart, formerFirstOffset.Value);
         if (start >= _segments[0].BaseOffset) return;
         var segment = new Segment(_disk, folder, start, environment.NowMs)
         {
@@ -238,7 +331,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private long FindGapsOfKafka()
     {
         var isCompacted = settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || recovery.CleanedOffset > 0;
-        if (!isCompacted || (recovery.IsReplica && !recovery.IsForeign)) return 0;
+        if (!isCompacted || IsOwnReplica) return 0;
         for (var i = _segments.Count - 2; i >= 0; i--)
         {
             if (_segments[i].Damage.IsEmpty && _segments[i].ReadTail() < _segments[i + 1].BaseOffset) return _segments[i + 1].BaseOffset;
@@ -249,45 +342,82 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <returns>The log end offset.</returns>
     private long RecoverSegments()
     {
-        var firstUnchecked = recovery.CleanShutdown ? _segments.Count : FirstSegmentToCheck();
-        if (firstUnchecked == _segments.Count - 1 && IsUnchangedSinceClose(_segments[^1]))
+        // Segments before this index are opened by their indexes. From it on, every batch is checked and replayed.
+        var firstToReplay = recovery.CleanShutdown ? _segments.Count : FirstSegmentToCheck();
+        if (firstToReplay == _segments.Count - 1 && IsUnchangedSinceClose(_segments[^1]))
         {
-            firstUnchecked++;
+            firstToReplay++;
             _epochsChanged |= _epochs.TruncateFromEnd(recovery.RecoveryPoint, write: false);
         }
         var logEndOffset = _segments.Count > 0 ? _segments[0].BaseOffset : 0;
         for (var i = 0; i < _segments.Count; i++)
         {
             var segment = _segments[i];
-            var last = i == _segments.Count - 1;
-            if (i < firstUnchecked && !TryOpenTransactions(segment, last)) firstUnchecked = i;
-            var lastUnchecked = i == firstUnchecked - 1;
-            if (i < firstUnchecked && TryOpen(segment, readTail: lastUnchecked, out logEndOffset) && MatchesSummary(segment))
+            var isLast = i == _segments.Count - 1;
+            if (i < firstToReplay && !TryOpenTransactions(segment, isLast)) firstToReplay = i;
+
+            var isLastTrusted = i == firstToReplay - 1;
+            if (i < firstToReplay && TryOpenWithoutRebuild(segment, isLast, isLastTrusted, out logEndOffset))
             {
-                if (lastUnchecked && !last) CloseTimes(segment);
-                if (!last || !EndsElsewhere(logEndOffset)) continue;
-            }
-            if (last) firstUnchecked = Math.Min(firstUnchecked, i);
-            if (i == firstUnchecked) StartCheckingAt(segment, before: i > 0 ? _segments[i - 1] : null);
-            if (i > firstUnchecked && _segments[i - 1].WasReplayedAcrossDamage) ResumeReplayAt(segment, _segments[i - 1]);
-            if (Rebuild(segment, replay: i >= firstUnchecked, last ? long.MaxValue : _segments[i + 1].BaseOffset, out logEndOffset))
-            {
-                // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
-                if (!last) segment.Seal(trim: false);
                 continue;
             }
-            // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
-            DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset));
-            break;
+
+            if (isLast) firstToReplay = Math.Min(firstToReplay, i);
+            if (i == firstToReplay)
+            {
+                var previous = i > 0 ? _segments[i - 1] : null;
+                StartCheckingAt(segment, previous);
+            }
+            else if (i > firstToReplay && _segments[i - 1].WasReplayedAcrossDamage)
+            {
+                ResumeReplayAt(segment, _segments[i - 1]);
+            }
+
+            var nextBaseOffset = isLast ? long.MaxValue : _segments[i + 1].BaseOffset;
+            var isComplete = Rebuild(segment, replay: i >= firstToReplay, nextBaseOffset, out logEndOffset);
+            if (!isComplete)
+            {
+                // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
+                DeleteSegmentsAfter(i, keepsFiles: MayBeCommitted(logEndOffset));
+                break;
+            }
+
+            // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
+            if (!isLast) segment.Seal(trim: false);
         }
         return logEndOffset;
+    }
+
+    /// <param name="isLastTrusted">Whether this is the last segment that is not replayed.</param>
+    private bool TryOpenWithoutRebuild(Segment segment, bool isLast, bool isLastTrusted, out long endOffset)
+    {
+        if (!TryOpen(segment, readTail: isLastTrusted, out endOffset) || !MatchesSummary(segment))
+        {
+            return false;
+        }
+
+        if (isLast)
+        {
+            return !EndsElsewhere(endOffset);
+        }
+
+        if (isLastTrusted)
+        {
+            CloseTimes(segment);
+        }
+
+        return true;
     }
 
     /// <returns>False if all segments from here on must be replayed: aborted transactions follow from the batches of all producers.</returns>
     private bool TryOpenTransactions(Segment segment, bool isLast)
     {
-        var expected = SummaryOf(segment)?.TransactionsChecksum;
-        if (segment.Transactions.TryOpen() && (expected is null || expected == segment.Transactions.Checksum)) return true;
+        var expectedChecksum = SummaryOf(segment)?.TransactionsChecksum;
+        if (segment.Transactions.TryOpen())
+        {
+            if (expectedChecksum is null || expectedChecksum == segment.Transactions.Checksum) return true;
+        }
+
         if (isLast || !recovery.IsReplica) return false;
         // A repair reads only this segment, and the start does not wait for it.
         DistrustTransactions(segment);
@@ -295,33 +425,56 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return true;
     }
 
-    private SegmentSummary? SummaryOf(Segment segment) =>
-        _summaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size ? summary : null;
+    private SegmentSummary? SummaryOf(Segment segment)
+    {
+        if (_summaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size)
+        {
+            return summary;
+        }
+
+        return null;
+    }
 
     /// <summary>A replay and the cleaner may differ on whether to list an aborted transaction that has no records left. Both are correct.</summary>
     private bool HasOtherTransactions(Segment segment) =>
         !segment.IsDamaged && SummaryOf(segment) is { } summary && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
     /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
-    private bool MatchesSummary(Segment segment) => SummaryOf(segment) is not { } summary
-        || (summary.OffsetEntries == segment.Offsets.Count && summary.LargestTimestamp == segment.LargestTimestamp);
+    private bool MatchesSummary(Segment segment)
+    {
+        if (SummaryOf(segment) is not { } summary)
+        {
+            return true;
+        }
+
+        return summary.OffsetEntries == segment.Offsets.Count && summary.LargestTimestamp == segment.LargestTimestamp;
+    }
 
     /// <summary>A clean shutdown leaves the recovery point at the log's end.</summary>
     private bool EndsElsewhere(long logEndOffset) =>
         recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 } && logEndOffset != recovery.RecoveryPoint;
 
-    /// <summary>The checkpoints lag by seconds. If every record is synced, those after them may have been acknowledged as durable too.</summary>
-    private bool MayBeCommitted(long offset) =>
-        recovery.IsReplica && (settings.FlushMessages == 1 || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint));
+    private bool MayBeCommitted(long offset)
+    {
+        if (!recovery.IsReplica)
+        {
+            return false;
+        }
+
+        // The checkpoints lag by seconds. If every record is synced, later records may have been acknowledged as
+        // durable too.
+        var syncsEveryRecord = settings.FlushMessages == 1;
+        return syncsEveryRecord || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
+    }
 
     // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
     // lost, or replaced with records that an earlier truncation had removed.
-    private void StartCheckingAt(Segment segment, Segment? before)
+    private void StartCheckingAt(Segment segment, Segment? previous)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
         // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look like leftovers.
-        if (_epochs.Latest is { } listed && before is not null && before.TryLocate(segment.BaseOffset - 1, before.Size, out _, out var last))
-            _replayedEpoch = Math.Min(listed, last.LeaderEpoch);
+        if (_epochs.Latest is { } listedEpoch && previous is not null && previous.TryLocate(segment.BaseOffset - 1, previous.Size, out _, out var lastBatch))
+            _replayedEpoch = Math.Min(listedEpoch, lastBatch.LeaderEpoch);
         DeleteSnapshotsAbove(Math.Max(segment.BaseOffset, DurableOffset));
         RebuildProducers(segment.BaseOffset, force: true);
         _producersLoaded = true;
@@ -331,13 +484,13 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// The replay has missed batches, perhaps markers, and would now join transactions that had ended to later ones. The snapshot from before the
     /// damage has the right state. Without one, the later transaction indexes are not served until a repair has written them again.
     /// </summary>
-    private void ResumeReplayAt(Segment segment, Segment before)
+    private void ResumeReplayAt(Segment segment, Segment previous)
     {
         var path = LogFiles.Path(folder, segment.BaseOffset, LogFiles.SnapshotSuffix);
         if (_disk.FileExists(path) && ProducerSnapshot.TryRead(_disk.ReadAll(path)) is not null)
         {
             RebuildProducers(segment.BaseOffset, force: true);
-            before.WasReplayedAcrossDamage = false;
+            previous.WasReplayedAcrossDamage = false;
             return;
         }
         segment.WasReplayedAcrossDamage = true;
@@ -348,8 +501,15 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     {
         _replayedEpoch = reader.Header.LeaderEpoch;
         _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
-        EndTransactionMarker? marker = reader.Header.IsControl && EndTransactionMarker.TryRead(reader.Batch, out var read) ? read : null;
-        if (_producers.Apply(reader.Header, marker) is not { Aborted: true } aborted) return;
+
+        EndTransactionMarker? marker = null;
+        if (reader.Header.IsControl && EndTransactionMarker.TryRead(reader.Batch, out var parsedMarker))
+        {
+            marker = parsedMarker;
+        }
+
+        var completedTransaction = _producers.Apply(reader.Header, marker);
+        if (completedTransaction is not { Aborted: true } aborted) return;
         segment.Transactions.Append(
             new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
     }
@@ -365,20 +525,41 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>Whether the active segment is durable, and it and its indexes are as an earlier clean shutdown has summarized them.</summary>
-    private bool IsUnchangedSinceClose(Segment active) =>
-        active.Size > 0 && !_epochsDamaged && SummaryOf(active) is { } summary
-        && EndsBefore(active, recovery.RecoveryPoint) && active.ReadTail() == recovery.RecoveryPoint && MatchesSummary(active)
-        && summary.LargestTimestamp == active.Times.Last.Timestamp && summary.TransactionsChecksum == active.Transactions.Checksum
-        && ListsLastEpoch(active);
+    private bool IsUnchangedSinceClose(Segment active)
+    {
+        if (active.Size <= 0 || _epochsDamaged || SummaryOf(active) is not { } summary)
+        {
+            return false;
+        }
+
+        var endsAtRecoveryPoint = EndsBefore(active, recovery.RecoveryPoint)
+            && active.ReadTail() == recovery.RecoveryPoint;
+        if (!endsAtRecoveryPoint)
+        {
+            return false;
+        }
+
+        var hasSameIndexes = MatchesSummary(active)
+            && summary.LargestTimestamp == active.Times.Last.Timestamp
+            && summary.TransactionsChecksum == active.Transactions.Checksum;
+        return hasSameIndexes && ListsLastEpoch(active);
+    }
 
     // A truncation may have reached the disk only in the list of epochs.
     private bool ListsLastEpoch(Segment active) =>
-        active.TryLocate(recovery.RecoveryPoint - 1, active.Size, out _, out var last) && _epochs.EpochOf(last.LastOffset) == last.LeaderEpoch;
+        active.TryLocate(recovery.RecoveryPoint - 1, active.Size, out _, out var lastBatch) && _epochs.EpochOf(lastBatch.LastOffset) == lastBatch.LeaderEpoch;
 
-    private static bool EndsBefore(Segment segment, long offset) =>
-        TryOpen(segment, readTail: true, out var end) && end <= offset
-        && (segment.Times.Count == 0 || segment.Times.Last.Offset < offset)
-        && segment.Transactions.TryOpen() && segment.Transactions.LastOffset < offset;
+    /// <summary>Opens the segment's indexes, and checks that they and its records all lie below the offset.</summary>
+    private static bool EndsBefore(Segment segment, long offset)
+    {
+        if (!TryOpen(segment, readTail: true, out var endOffset) || endOffset > offset)
+        {
+            return false;
+        }
+
+        var timeIndexEndsBefore = segment.Times.Count == 0 || segment.Times.Last.Offset < offset;
+        return timeIndexEndsBefore && segment.Transactions.TryOpen() && segment.Transactions.LastOffset < offset;
+    }
 
     // Adds the closing entry of the time index if the crash lost it. A segment that ends at the recovery point may have been
     // synced before it was sealed.
@@ -409,16 +590,23 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <returns>False when the log ends in this segment, which was cut.</returns>
     private bool Rebuild(Segment segment, bool replay, long limit, out long endOffset)
     {
-        _report = replay
-            ? _report with { SegmentsChecked = _report.SegmentsChecked + 1 }
-            : _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
+        if (replay)
+        {
+            _report = _report with { SegmentsChecked = _report.SegmentsChecked + 1 };
+        }
+        else
+        {
+            _report = _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
+        }
+
         _rebuilt.Add(segment);
         segment.ResetIndexes(rebuild: true);
         if (replay) segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);
 
         // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
         var isLast = limit == long.MaxValue;
-        var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !(replay || recovery.IsReplica);
+        var checksForGaps = replay || recovery.IsReplica;
+        var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !checksForGaps;
         using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null)
         {
             FollowingEpoch = isLast ? null : FollowingEpochOf(segment),
@@ -428,14 +616,16 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             var position = reader.Next;
             endOffset = reader.NextOffset;
-            var isBatch = reader.MoveNext();
-            if (isBatch && isLast && reader.IsLast && CheckLastBatch(reader.Header, endOffset) is { } doubt)
+            if (reader.MoveNext())
             {
-                if (endOffset < DurableOffset) SetAside(segment, position, endOffset);
-                return Cut(segment, position, endOffset, doubt);
-            }
-            if (isBatch)
-            {
+                var isLastBatchOfLog = isLast && reader.IsLast;
+                if (isLastBatchOfLog && CheckLastBatch(reader.Header, endOffset) is { } lastBatchFault)
+                {
+                    if (endOffset < DurableOffset) SetAside(segment, position, endOffset);
+                    Cut(segment, position, endOffset, lastBatchFault);
+                    return false;
+                }
+
                 segment.Index(reader.Header, reader.Position, settings.IndexIntervalBytes);
                 if (replay) Replay(segment, reader);
                 continue;
@@ -446,16 +636,30 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 if (position < segment.Size) Cut(segment, position, endOffset, "records that the next segment replaces");
                 return true;
             }
-            if (!MayBeCommitted(endOffset) && endOffset >= DurableOffset) return Cut(segment, position, endOffset, fault);
+
+            var isTornWrite = !MayBeCommitted(endOffset) && endOffset >= DurableOffset;
+            if (isTornWrite)
+            {
+                Cut(segment, position, endOffset, fault);
+                return false;
+            }
+
             var damage = reader.SkipDamage();
             if (damage.To <= DurableOffset)
             {
                 KeepAsDamage(segment, damage, replay);
                 continue;
             }
-            if (damage.ResumePosition < segment.Size || (endOffset < DurableOffset && position < segment.Size))
+
+            var cutsIntactBatches = damage.ResumePosition < segment.Size;
+            var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
+            if (cutsIntactBatches || cutsDurableBytes)
+            {
                 SetAside(segment, position, endOffset);
-            return Cut(segment, position, endOffset, fault);
+            }
+
+            Cut(segment, position, endOffset, fault);
+            return false;
         }
     }
 
@@ -463,11 +667,20 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private int? FollowingEpochOf(Segment segment)
     {
         var next = _segments[_segments.IndexOf(segment) + 1];
-        if (next.Size == 0) return _storedEpochs is [.., var latest] && recovery is { IsReplica: true, IsForeign: false } ? latest.Epoch : null;
+        if (next.Size == 0)
+        {
+            return IsOwnReplica && !_storedEpochs.IsEmpty ? _storedEpochs[^1].Epoch : null;
+        }
+
         using var reader = new BatchReader(new SegmentBounds(next, next.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
-        return reader.TryPeek(out var header) && !_storedEpochs.Any(start => start.Epoch > header.LeaderEpoch && start.StartOffset < next.BaseOffset)
-            ? header.LeaderEpoch
-            : null;
+        if (!reader.TryPeek(out var header))
+        {
+            return null;
+        }
+
+        var isLeftOverFromTruncation = _storedEpochs.Any(
+            start => start.Epoch > header.LeaderEpoch && start.StartOffset < next.BaseOffset);
+        return isLeftOverFromTruncation ? null : header.LeaderEpoch;
     }
 
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
@@ -480,10 +693,14 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         // The list of epochs is written before an epoch's first batch, and synced with it. It says nothing of batches before its beginning,
         // which a crash brings back if the move of the log start was not durable yet.
         var epoch = header.LeaderEpoch;
-        var isListed = _storedEpochs is [var first, ..] && first.StartOffset < header.NextOffset;
-        return epoch > _epochs.Latest && !recovery.IsForeign && isListed && !_storedEpochs.Any(start => start.Epoch == epoch)
-            ? $"a batch of the unknown leader epoch {epoch}"
-            : null;
+        var isCoveredByList = _storedEpochs is [var first, ..] && first.StartOffset < header.NextOffset;
+        var mustBeListed = epoch > _epochs.Latest && !recovery.IsForeign && isCoveredByList;
+        if (mustBeListed && !_storedEpochs.Any(start => start.Epoch == epoch))
+        {
+            return $"a batch of the unknown leader epoch {epoch}";
+        }
+
+        return null;
     }
 
     private void KeepAsDamage(Segment segment, DamagedRange damage, bool replay)
@@ -498,7 +715,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
-    /// <summary>Durable or intact committed batches are cut off. They cannot stay in the log, and may be the last copy.</summary>
+    /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
     private void SetAside(Segment segment, int position, long offset)
     {
         DamagedFiles.Keep(_disk, segment, position, offset);
@@ -506,25 +723,33 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     // Only Kafka's cleaner leaves gaps between segments. Milena's keeps the last batch of each segment, and followers roll at their log end offset.
-    private bool MayBeCompactedByKafka(long segmentEnd) => recovery is { IsReplica: true, IsForeign: false }
-        ? segmentEnd <= _summary?.GapsBelow
-        : settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
-            && (recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset));
+    private bool MayBeCompactedByKafka(long segmentEnd)
+    {
+        if (IsOwnReplica)
+        {
+            return _summary is not null && segmentEnd <= _summary.GapsBelow;
+        }
 
-    /// <returns>False, as <see cref="Rebuild"/> does for a log that ends here.</returns>
-    private bool Cut(Segment segment, int valid, long endOffset, string reason)
+        if (!settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+        {
+            return false;
+        }
+
+        return recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset);
+    }
+
+    private void Cut(Segment segment, int validBytes, long endOffset, string reason)
     {
         _report = _report with
         {
-            BytesCut = _report.BytesCut + segment.Size - valid,
+            BytesCut = _report.BytesCut + segment.Size - validBytes,
             CutAtOffset = endOffset,
-            CutReason = $"{reason} at position {valid} of {Path.GetFileName(segment.Path)}",
+            CutReason = $"{reason} at position {validBytes} of {Path.GetFileName(segment.Path)}",
         };
-        segment.Publish(valid);
+        segment.Publish(validBytes);
         segment.CutToSize();
         segment.Transactions.TruncateTo(endOffset);
         segment.File.Sync();
-        return false;
     }
 
     private void DeleteSegmentsAfter(int index, bool keepsFiles = false)
@@ -550,7 +775,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var segment = new Segment(_disk, folder, offset, environment.NowMs);
         segment.ResetIndexes();
         segment.Transactions.File.MakeEmptyAndWritable();
-        segment.File.SetLength(settings.Preallocate ? settings.SegmentBytes : 0);
+        var initialLength = settings.Preallocate ? settings.SegmentBytes : 0;
+        segment.File.SetLength(initialLength);
         _segments.Add(segment);
         DeleteSnapshotsAbove(-1);
         _epochs.Clear();
@@ -567,7 +793,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         if (!_hadSnapshots) return;
         foreach (var path in _disk.Files(folder))
         {
-            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var at) && at > offset) _disk.DeleteFile(path);
+            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var snapshotOffset) && snapshotOffset > offset) _disk.DeleteFile(path);
         }
     }
 }

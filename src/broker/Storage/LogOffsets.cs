@@ -26,7 +26,11 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
             return offset is not None ? offset : null;
         }
 
-        set => Volatile.Write(ref _firstUnstable, value is { } first ? Math.Max(first, _start) : None);
+        set
+        {
+            var offset = value is null ? None : Math.Max(value.Value, _start);
+            Volatile.Write(ref _firstUnstable, offset);
+        }
     }
 
     public long LastStable(long highWatermark) => Math.Min(FirstUnstable ?? highWatermark, highWatermark);

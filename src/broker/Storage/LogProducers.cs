@@ -31,7 +31,7 @@ internal sealed class LogProducers(LogFolder folder, LogSegments segments, LogOf
     {
         foreach (var path in folder.Disk.Files(folder.FullPath))
         {
-            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var at) && at > offset) folder.Disk.DeleteFile(path);
+            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var snapshotOffset) && snapshotOffset > offset) folder.Disk.DeleteFile(path);
         }
     }
 }

@@ -28,8 +28,8 @@ internal sealed class LogReader(
     public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous)
     {
         if (folder.IsClosed || folder.Failure is not null || offset < offsets.Start) return null;
-        var all = segments.All;
-        var bounds = segments.BoundsOf(all, LogSegments.Floor(all, offset));
+        var allSegments = segments.All;
+        var bounds = segments.BoundsOf(allSegments, LogSegments.Floor(allSegments, offset));
         if (maxOffsetExclusive > bounds.EndOffset || bounds.Segment.IsDamagedAt(offset) || !bounds.Segment.TryAcquire()) return null;
         try
         {
@@ -67,19 +67,27 @@ internal sealed class LogReader(
         // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
         if (slice is null && folder.IsClosed)
         {
-            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(range.Offset, -1, -1), 0, offsets.Start, offsets.End);
+            info = CreateEmptyReadInfo(ErrorCode.NotLeaderOrFollower, range.Offset, offsets.Start, offsets.End);
         }
         return slice;
+    }
+
+    private static LogReadInfo CreateEmptyReadInfo(ErrorCode error, long offset, long logStartOffset, long logEndOffset)
+    {
+        var start = new LogPosition(offset, SegmentBaseOffset: -1, Position: -1);
+        return new LogReadInfo(error, start, FirstBatchBytes: 0, logStartOffset, logEndOffset);
     }
 
     public long BytesBetween(long offset, long maxOffsetExclusive, long limit)
     {
         if (offset < offsets.Start || offset >= maxOffsetExclusive) return 0;
-        var all = segments.All;
+        var allSegments = segments.All;
         long bytes = 0;
-        for (var i = LogSegments.Floor(all, offset); i < all.Length && all[i].BaseOffset < maxOffsetExclusive && bytes < limit; i++)
+        for (var i = LogSegments.Floor(allSegments, offset); i < allSegments.Length && bytes < limit; i++)
         {
-            var bounds = segments.BoundsOf(all, i);
+            if (allSegments[i].BaseOffset >= maxOffsetExclusive) break;
+
+            var bounds = segments.BoundsOf(allSegments, i);
             bytes += Math.Max(0, PositionOf(bounds, maxOffsetExclusive) - PositionOf(bounds, offset));
         }
         return bytes;
@@ -107,10 +115,11 @@ internal sealed class LogReader(
     public ImmutableArray<AbortedTransaction> AbortedTransactions(long fromOffset, long toExclusive)
     {
         var found = ImmutableArray.CreateBuilder<AbortedTransaction>();
-        var all = segments.All;
-        for (var i = LogSegments.Floor(all, fromOffset); i < all.Length; i++)
+        var allSegments = segments.All;
+        for (var i = LogSegments.Floor(allSegments, fromOffset); i < allSegments.Length; i++)
         {
-            if (!FindAborted(all[i], fromOffset, toExclusive, found)) break;
+            var mayHaveMore = FindAborted(allSegments[i], fromOffset, toExclusive, found);
+            if (!mayHaveMore) break;
         }
         return found.ToImmutable();
     }
@@ -145,31 +154,33 @@ internal sealed class LogReader(
     private LogSlice? ReadUnguarded(ReadRange range, out LogReadInfo info)
     {
         var offset = range.Offset;
+
+        // The read starts again whenever a concurrent change of the segments invalidates it.
         while (true)
         {
             var truncations = segments.Truncations;
-            var all = segments.All;
+            var allSegments = segments.All;
             var startOffset = offsets.Start;
-            var active = segments.BoundsOf(all, all.Length - 1);
+            var active = segments.BoundsOf(allSegments, allSegments.Length - 1);
             var inRange = offset >= startOffset && offset <= active.EndOffset;
-            info = new LogReadInfo(
-                inRange ? ErrorCode.None : ErrorCode.OffsetOutOfRange, new LogPosition(offset, -1, -1), 0, startOffset, active.EndOffset);
-            var max = Math.Min(range.MaxOffset, active.EndOffset);
-            if (!inRange || offset >= max) return null;
-            for (var i = LogSegments.Floor(all, offset); ; i++)
+            var error = inRange ? ErrorCode.None : ErrorCode.OffsetOutOfRange;
+            info = CreateEmptyReadInfo(error, offset, startOffset, active.EndOffset);
+            var maxOffset = Math.Min(range.MaxOffset, active.EndOffset);
+            if (!inRange || offset >= maxOffset) return null;
+            for (var i = LogSegments.Floor(allSegments, offset); ; i++)
             {
-                if (i == all.Length || all[i].BaseOffset >= max) return null;
-                var bounds = i < all.Length - 1 ? segments.BoundsOf(all, i) : active;
+                if (i == allSegments.Length || allSegments[i].BaseOffset >= maxOffset) return null;
+                var bounds = i < allSegments.Length - 1 ? segments.BoundsOf(allSegments, i) : active;
                 if (!bounds.Segment.TryAcquire())
                 {
                     // Retention or the cleaner has just removed the segment, or the log is closed.
-                    if (ReferenceEquals(all, segments.All)) return null;
+                    if (ReferenceEquals(allSegments, segments.All)) return null;
                     break;
                 }
                 LogSlice? slice = null;
                 try
                 {
-                    slice = SliceOf(bounds, range with { MaxOffset = max }, ref info);
+                    slice = SliceOf(bounds, range with { MaxOffset = maxOffset }, ref info);
                 }
                 finally
                 {
@@ -195,24 +206,35 @@ internal sealed class LogReader(
         var maxBufferBytes = range.MaxRecords is null ? MaxBufferBytes : CountedBufferBytes;
         using var reader = new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
         var positions = segment.ReadPositions;
-        var isResumed = positions.Find(offset) is { } position && reader.TryResume(offset, position, range.AtLeastOneBatch);
-        var isIndexRight = isResumed || reader.Seek(offset);
-        if (!isIndexRight && !segment.IsDamaged) damage.Suspect(segment);
+        var isResumed = positions.Find(offset) is { } position
+            && reader.TryResume(offset, position, range.AtLeastOneBatch);
+        if (!isResumed)
+        {
+            var isIndexValid = reader.Seek(offset);
+            if (!isIndexValid && !segment.IsDamaged) damage.Suspect(segment);
+        }
+
         // Do not read a batch that will not be returned.
-        if (!range.AtLeastOneBatch && reader.TryPeek(out var first) && first.LastOffset >= offset && first.SizeInBytes > range.MaxBytes)
+        if (!range.AtLeastOneBatch && reader.TryPeek(out var first))
         {
-            info = info with { FirstBatchBytes = first.SizeInBytes };
+            if (first.LastOffset >= offset && first.SizeInBytes > range.MaxBytes)
+            {
+                info = info with { FirstBatchBytes = first.SizeInBytes };
+                return null;
+            }
+        }
+
+        if (!TryMoveToOffset(reader, offset))
+        {
+            if (reader.Fault is not null)
+            {
+                damage.SuspectIfNew(segment, reader);
+                info = info with { Error = ErrorCode.CorruptMessage };
+            }
+
             return null;
         }
-        do
-        {
-            if (reader.MoveNext()) continue;
-            if (reader.Fault is null) return null;
-            damage.SuspectIfNew(segment, reader);
-            info = info with { Error = ErrorCode.CorruptMessage };
-            return null;
-        }
-        while (reader.Header.LastOffset < offset);
+
         var start = reader.Position;
         if (reader.Header.BaseOffset >= range.MaxOffset) return null;
         info = info with { Start = new(reader.Header.BaseOffset, segment.BaseOffset, start), FirstBatchBytes = reader.Header.SizeInBytes };
@@ -220,9 +242,26 @@ internal sealed class LogReader(
         if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes) return null;
         var length = LengthOfSlice(reader, bounds, range, ref info);
         positions.Add(reader.NextOffset, reader.Next);
-        // Only the first slice of a response, which bounds the memory that a slow consumer of many partitions holds.
+
+        // Only the first slice of a response keeps its buffer. That bounds the memory that a slow consumer of many
+        // partitions holds.
         var buffered = range.AtLeastOneBatch ? reader.TryTakeBuffer(start, length, MaxKeptBytes) : null;
         return new LogSlice(segments, segment, start, length, buffered);
+    }
+
+    /// <summary>Moves to the first batch that ends at or above the offset.</summary>
+    /// <returns>False at the segment's end or at a fault.</returns>
+    private static bool TryMoveToOffset(BatchReader reader, long offset)
+    {
+        while (reader.MoveNext())
+        {
+            if (reader.Header.LastOffset >= offset)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Checks the batches after the reader's current one, up to the first limit or damaged batch.</summary>

@@ -26,24 +26,24 @@ public static class LogReplay
     /// </exception>
     public static void Run(Log log, long from, long toExclusive, ReplayedRecord onRecord, ReplayedMarker? onMarker = null)
     {
-        var next = from;
-        while (next < toExclusive)
+        var nextOffset = from;
+        while (nextOffset < toExclusive)
         {
-            using var slice = log.Read(next, toExclusive, ChunkBytes, atLeastOneBatch: true, out var info);
+            using var slice = log.Read(nextOffset, toExclusive, ChunkBytes, atLeastOneBatch: true, out var info);
             ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, log);
             if (slice is null)
             {
                 if (info.Error == ErrorCode.CorruptMessage)
-                    throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {next}.");
+                    throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {nextOffset}.");
                 // Compaction may have removed all records at the last offsets.
                 if (info.Error == ErrorCode.None && info.LogEndOffset >= toExclusive) return;
                 throw new InvalidDataException(
-                    $"The log of {log.TopicPartition} was to be read from offset {next} to {toExclusive}, "
+                    $"The log of {log.TopicPartition} was to be read from offset {nextOffset} to {toExclusive}, "
                     + $"and reaches from {info.LogStartOffset} to {info.LogEndOffset}.");
             }
-            var before = next;
-            next = Chunk(slice.ToArray(), next, toExclusive, onRecord, onMarker);
-            if (next == before) throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {next}.");
+            var chunkStartOffset = nextOffset;
+            nextOffset = Chunk(slice.ToArray(), nextOffset, toExclusive, onRecord, onMarker);
+            if (nextOffset == chunkStartOffset) throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {nextOffset}.");
         }
     }
 
@@ -55,7 +55,7 @@ public static class LogReplay
 
     private static long Chunk(ReadOnlySpan<byte> chunk, long from, long toExclusive, ReplayedRecord onRecord, ReplayedMarker? onMarker)
     {
-        var next = from;
+        var nextOffset = from;
         while (RecordBatchHeader.TryRead(chunk, out var header) == ErrorCode.None && header.SizeInBytes <= chunk.Length)
         {
             if (header.BaseOffset >= toExclusive) break;
@@ -64,11 +64,11 @@ public static class LogReplay
                 var batch = chunk[..header.SizeInBytes];
                 if (!header.IsControl) Batch(batch, header, from, onRecord);
                 else if (onMarker is not null && EndTransactionMarker.TryRead(batch, out var marker)) onMarker(header, marker);
-                next = header.NextOffset;
+                nextOffset = header.NextOffset;
             }
             chunk = chunk[header.SizeInBytes..];
         }
-        return next;
+        return nextOffset;
     }
 
     private static void Batch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long from, ReplayedRecord onRecord)

@@ -81,7 +81,10 @@ public sealed record RecoveryReport
     public bool IsClean => BytesCut == 0 && SegmentsDeleted == 0 && IndexesRebuilt == 0;
 
     /// <summary>A summary for operators.</summary>
-    public override string ToString() =>
-        $"{BytesCut} bytes cut off{(CutAtOffset is { } offset ? $" from offset {offset} on ({CutReason})" : "")}, "
-        + $"{SegmentsDeleted} segments deleted, {IndexesRebuilt} indexes rebuilt";
+    public override string ToString()
+    {
+        var cutDetails = CutAtOffset is { } offset ? $" from offset {offset} on ({CutReason})" : "";
+        return $"{BytesCut} bytes cut off{cutDetails}, "
+            + $"{SegmentsDeleted} segments deleted, {IndexesRebuilt} indexes rebuilt";
+    }
 }

@@ -37,19 +37,26 @@ internal sealed class LogRetention(
 
     private int CountExpired(long now, long highWatermark)
     {
-        var all = segments.All;
+        var allSegments = segments.All;
         var retentionBytes = folder.Settings.RetentionHere.Bytes;
         var excessBytes = retentionBytes >= 0 ? segments.SizeInBytes - retentionBytes : 0;
-        var deletes = folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Delete);
+        var hasDeletePolicy = folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Delete);
         var count = 0;
-        foreach (var segment in all)
+        foreach (var segment in allSegments)
         {
-            var isActive = count == all.Length - 1;
-            var endOffset = isActive ? offsets.End : all[count + 1].BaseOffset;
-            if (endOffset > highWatermark || (isActive && segment.Size == 0)) break;
-            // The newest records of a damaged segment may be the unreadable ones, so the next segment's age decides with it.
-            var isTooOld = deletes && IsTooOld(segment, now) && (isActive || !segment.IsDamaged || IsTooOld(all[count + 1], now));
-            var isExcess = deletes && retentionBytes >= 0 && excessBytes >= segment.Size;
+            var isActive = count == allSegments.Length - 1;
+            var endOffset = isActive ? offsets.End : allSegments[count + 1].BaseOffset;
+            var isEmptyActive = isActive && segment.Size == 0;
+            if (endOffset > highWatermark || isEmptyActive) break;
+
+            var isTooOld = hasDeletePolicy && IsTooOld(segment, now);
+            if (isTooOld && !isActive && segment.IsDamaged)
+            {
+                // The segment's newest records may be the unreadable ones, so the next segment must be too old as well.
+                isTooOld = IsTooOld(allSegments[count + 1], now);
+            }
+
+            var isExcess = hasDeletePolicy && retentionBytes >= 0 && excessBytes >= segment.Size;
             var isBelowStart = endOffset <= offsets.Start;
             if (!isTooOld && !isExcess && !isBelowStart) break;
             excessBytes -= segment.Size;
@@ -68,21 +75,24 @@ internal sealed class LogRetention(
     {
         folder.CheckResources();
         offsets.Start = offset;
-        var removed = segments.All[..LogSegments.Floor(segments.All, offset)];
-        if (removed.Length > 0) segments.All = segments.All[removed.Length..];
-        // The epochs first: recovery takes an epoch that begins before the first segment for a sign that a file is lost.
+        var removedSegments = segments.All[..LogSegments.Floor(segments.All, offset)];
+        if (removedSegments.Length > 0) segments.All = segments.All[removedSegments.Length..];
+
+        // Truncate the epochs before the files go: to recovery, an epoch before the first segment means a lost file.
         epochs.TruncateFromStart(offset);
-        foreach (var segment in removed)
+        foreach (var segment in removedSegments)
         {
             segments.MarkForDeletion(segment);
             folder.Disk.DeleteFile(folder.SnapshotPath(segment.BaseOffset));
         }
         var firstBaseOffset = segments.All[0].BaseOffset;
-        if (removed.Length > 0 && isReplica) DamagedFiles.DeleteBelow(folder.Disk, folder.FullPath, firstBaseOffset);
+        if (removedSegments.Length > 0 && isReplica) DamagedFiles.DeleteBelow(folder.Disk, folder.FullPath, firstBaseOffset);
         producers.States.OnLogStart(offset);
         producers.PublishFirstUnstableOffset();
-        // Not up to the start itself: its segment may have unsynced batches below it, and a crash may bring the old start back.
+
+        // Raise the recovery point only to the first segment's base offset. That segment may have unsynced batches
+        // below the new log start offset, and a crash may bring the old start back.
         flusher.RaiseRecoveryPoint(Math.Min(firstBaseOffset, offsets.End));
-        StorageEvents.StartMoved(folder.Environment.Logger, folder.TopicPartition, offset, removed.Length);
+        StorageEvents.StartMoved(folder.Environment.Logger, folder.TopicPartition, offset, removedSegments.Length);
     }
 }

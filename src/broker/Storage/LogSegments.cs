@@ -72,10 +72,21 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         return index >= 0 ? BoundsOf(segments, index) : null;
     }
 
-    // The size is read before the end offset; see Publish.
-    public SegmentBounds BoundsOf(Segment[] segments, int index) => index < segments.Length - 1
-        ? new SegmentBounds(segments[index], segments[index].Size, segments[index + 1].BaseOffset, segments[index + 1].BaseOffset <= gapsBelow)
-        : new SegmentBounds(segments[index], segments[index].Size, offsets.End, MayEndEarly: true);
+    public SegmentBounds BoundsOf(Segment[] segments, int index)
+    {
+        var segment = segments[index];
+
+        // The size is read before the end offset; see Publish.
+        var size = segment.Size;
+        var isActive = index == segments.Length - 1;
+        if (isActive)
+        {
+            return new SegmentBounds(segment, size, offsets.End, MayEndEarly: true);
+        }
+
+        var endOffset = segments[index + 1].BaseOffset;
+        return new SegmentBounds(segment, size, endOffset, MayEndEarly: endOffset <= gapsBelow);
+    }
 
     /// <summary>Shows readers what was written to the active segment.</summary>
     /// <remarks>
@@ -117,8 +128,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// <summary>Whether these are consecutive sealed segments of the log.</summary>
     public bool HasSealed(ReadOnlySpan<Segment> run)
     {
-        var at = Array.IndexOf(_all, run[0]);
-        return at >= 0 && at + run.Length < _all.Length && run.SequenceEqual(_all.AsSpan(at, run.Length));
+        var index = Array.IndexOf(_all, run[0]);
+        return index >= 0 && index + run.Length < _all.Length && run.SequenceEqual(_all.AsSpan(index, run.Length));
     }
 
     /// <summary>Replaces consecutive sealed segments with synced ones that were made from them.</summary>
@@ -129,12 +140,13 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// </remarks>
     public void Swap(ReadOnlySpan<Segment> old, Segment[] replacements)
     {
-        var at = Array.IndexOf(_all, old[0]);
+        var index = Array.IndexOf(_all, old[0]);
         try
         {
-            // The last one first: a replacement at an old base offset makes recovery delete the old segment, which later replacements continue.
+            // Rename the last replacement first. A .swap file at an old base offset makes recovery delete the old
+            // segment, so the later replacements with the rest of its records must exist by then.
             foreach (var segment in Enumerable.Reverse(replacements)) segment.File.Rename(segment.PathOf(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
-            _all = [.. _all[..at], .. replacements, .. _all[(at + old.Length)..]];
+            _all = [.. _all[..index], .. replacements, .. _all[(index + old.Length)..]];
             foreach (var segment in old) MarkForDeletion(segment);
             foreach (var segment in replacements)
             {
@@ -142,7 +154,9 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
                 segment.File.Rename(segment.PathOf(LogFiles.LogSuffix));
             }
             // Delete the producer snapshots at the base offsets of the segments that no longer exist.
-            foreach (var baseOffset in old.ToArray().Select(segment => segment.BaseOffset).Except(replacements.Select(segment => segment.BaseOffset)))
+            var oldBaseOffsets = old.ToArray().Select(segment => segment.BaseOffset);
+            var newBaseOffsets = replacements.Select(segment => segment.BaseOffset);
+            foreach (var baseOffset in oldBaseOffsets.Except(newBaseOffsets))
             {
                 folder.Disk.DeleteFile(folder.SnapshotPath(baseOffset));
             }
@@ -160,13 +174,20 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         segment.MarkForDeletion();
         var now = folder.Environment.MonotonicMs;
         var delay = folder.Settings.FileDeleteDelayMs;
-        _markedForDeletion.Add((segment, delay > long.MaxValue - now ? long.MaxValue : now + delay));
+        var wouldOverflow = delay > long.MaxValue - now;
+        var dueMs = wouldOverflow ? long.MaxValue : now + delay;
+        _markedForDeletion.Add((segment, dueMs));
     }
 
     public void DeleteFilesDue()
     {
         var nowMs = folder.Environment.MonotonicMs;
-        foreach (var undeleted in Interlocked.Exchange(ref _undeleted, [])) folder.Environment.RunInBackground(() => End(undeleted));
+        var postponedSegments = Interlocked.Exchange(ref _undeleted, []);
+        foreach (var postponedSegment in postponedSegments)
+        {
+            folder.Environment.RunInBackground(() => End(postponedSegment));
+        }
+
         for (var i = _markedForDeletion.Count - 1; i >= 0; i--)
         {
             if (_markedForDeletion[i].DueMs > nowMs) continue;
@@ -196,7 +217,9 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// <summary>Ends a hold that <see cref="Segment.TryAcquire"/> gave. Needs no lock.</summary>
     public void Release(Segment segment)
     {
-        if (!segment.DropHold()) return;
+        var wasLastHold = segment.DropHold();
+        if (!wasLastHold) return;
+
         // Delete in the background, so that neither a reader nor the writer waits for the deletion of a large file.
         if (segment.IsMarkedForDeletion) folder.Environment.RunInBackground(() => End(segment));
         else End(segment);
@@ -206,12 +229,13 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     public void Close()
     {
         // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
-        // Not in the background: at a stop, those threads have ended by now.
-        // A failed truncation leaves segments in both lists.
+        // Delete on this thread, because at shutdown the background threads have already ended.
+        // Union removes duplicates: a failed truncation leaves segments in both lists.
         foreach (var segment in _all.Union(_markedForDeletion.Select(marked => marked.Segment)))
         {
             segment.PreventReopen();
-            if (segment.DropHold()) End(segment);
+            var wasLastHold = segment.DropHold();
+            if (wasLastHold) End(segment);
         }
         _markedForDeletion.Clear();
     }

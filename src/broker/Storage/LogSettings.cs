@@ -91,11 +91,34 @@ public sealed record LogSettings
     public bool MayShareProducerIds { get; init; }
 
     /// <summary>The retention limits that apply to the local disk.</summary>
-    internal (long Ms, long Bytes) RetentionHere => RemoteStorageEnable && !RemoteLogCopyDisable
-        ? (Lower(LocalRetentionMs, RetentionMs), Lower(LocalRetentionBytes, RetentionBytes))
-        : (RetentionMs, RetentionBytes);
+    internal (long Ms, long Bytes) RetentionHere
+    {
+        get
+        {
+            if (!RemoteStorageEnable || RemoteLogCopyDisable)
+            {
+                return (RetentionMs, RetentionBytes);
+            }
 
-    private static long Lower(long local, long whole) => local < 0 ? whole : whole < 0 ? local : Math.Min(local, whole);
+            return (Lower(LocalRetentionMs, RetentionMs), Lower(LocalRetentionBytes, RetentionBytes));
+        }
+    }
+
+    /// <summary>The lower of two limits, where a negative value sets no limit of its own.</summary>
+    private static long Lower(long localLimit, long totalLimit)
+    {
+        if (localLimit < 0)
+        {
+            return totalLimit;
+        }
+
+        if (totalLimit < 0)
+        {
+            return localLimit;
+        }
+
+        return Math.Min(localLimit, totalLimit);
+    }
 
     /// <summary>The rules that a batch sent to this log now has to pass.</summary>
     public BatchRules Rules(long nowMs) => new()

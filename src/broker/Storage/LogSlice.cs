@@ -39,9 +39,9 @@ public sealed class LogSlice : IRecordsSource
         ObjectDisposedException.ThrowIf(_segment is null, this);
         if (position < 0 || position >= Length) return 0;
         destination = destination[..Math.Min(destination.Length, Length - position)];
-        if (_buffered is var (buffer, start))
+        if (_buffered is { } buffered)
         {
-            buffer.Span.Slice(start + position, destination.Length).CopyTo(destination);
+            buffered.Buffer.Span.Slice(buffered.Start + position, destination.Length).CopyTo(destination);
             return destination.Length;
         }
         try
@@ -66,7 +66,8 @@ public sealed class LogSlice : IRecordsSource
 
     public void ReleaseFile()
     {
-        if (Interlocked.Exchange(ref _heldFile, null) is not null) _file.Release();
+        var heldFile = Interlocked.Exchange(ref _heldFile, null);
+        if (heldFile is not null) _file.Release();
     }
 
     public byte[] ToArray()

@@ -23,12 +23,14 @@ internal sealed class LogTruncator(
             TruncateFullyAndStartAt(offset);
             return true;
         }
-        var all = segments.All;
-        RunTruncation(untouchedBelow: all[LogSegments.Floor(all, offset)].BaseOffset, () =>
+
+        var allSegments = segments.All;
+        var firstAffectedSegment = allSegments[LogSegments.Floor(allSegments, offset)];
+        RunTruncation(untouchedBelow: firstAffectedSegment.BaseOffset, () =>
         {
-            var kept = LogSegments.Floor(segments.All, offset) + 1;
-            MarkForDeletionFrom(kept);
-            segments.All = segments.All[..kept];
+            var keptCount = LogSegments.Floor(segments.All, offset) + 1;
+            MarkForDeletionFrom(keptCount);
+            segments.All = segments.All[..keptCount];
             var active = segments.Active;
             active.MakeWritable();
             active.TruncateTo(offset);

@@ -19,31 +19,30 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Guid Directory
         problem = "";
         var path = Path.Combine(directory, FileName);
         if (!disk.FileExists(path)) return null;
-        var values = new Dictionary<string, string>();
-        const StringSplitOptions Trimmed = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
-        foreach (var line in Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', Trimmed))
+
+        var values = ParseProperties(Encoding.UTF8.GetString(disk.ReadAll(path)));
+        var version = values.GetValueOrDefault("version");
+        if (version != CurrentVersion)
         {
-            if (line[0] is '#' or '!' || line.Split('=', 2) is not [var key, var value]) continue;
-            values[key.TrimEnd()] = value.TrimStart();
+            problem = $"'{path}' has the version '{version}', but only {CurrentVersion} can be read.";
+            return null;
         }
-        if (values.GetValueOrDefault("version") != CurrentVersion)
-        {
-            problem = $"'{path}' has the version '{values.GetValueOrDefault("version")}', but only {CurrentVersion} can be read.";
-        }
-        else if (!values.TryGetValue("cluster.id", out var clusterId)
-            || !int.TryParse(values.GetValueOrDefault("node.id"), NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId))
+
+        var nodeIdText = values.GetValueOrDefault("node.id");
+        if (!values.TryGetValue("cluster.id", out var clusterId)
+            || !int.TryParse(nodeIdText, NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId))
         {
             problem = $"'{path}' lacks a cluster.id or a node.id.";
+            return null;
         }
-        else if (!Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId))
+
+        if (!Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId))
         {
             problem = $"'{path}' lacks a valid directory.id.";
+            return null;
         }
-        else
-        {
-            return new MetaProperties(clusterId, nodeId, directoryId);
-        }
-        return null;
+
+        return new MetaProperties(clusterId, nodeId, directoryId);
     }
 
     public void Write(IDisk disk, string directory)
@@ -52,5 +51,20 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Guid Directory
             CultureInfo.InvariantCulture,
             $"#\nnode.id={NodeId}\ndirectory.id={Uuid.ToText(DirectoryId)}\nversion={CurrentVersion}\ncluster.id={ClusterId}\n");
         disk.Replace(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(text), sync: true);
+    }
+
+    private static Dictionary<string, string> ParseProperties(string text)
+    {
+        var values = new Dictionary<string, string>();
+        foreach (var line in text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            var isComment = line[0] is '#' or '!';
+            if (!isComment && line.Split('=', 2) is [var key, var value])
+            {
+                values[key.TrimEnd()] = value.TrimStart();
+            }
+        }
+
+        return values;
     }
 }

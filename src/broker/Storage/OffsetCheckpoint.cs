@@ -30,28 +30,16 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     /// <summary>As <see cref="Read"/>; null when the file is missing, empty or damaged.</summary>
     internal Dictionary<TopicPartition, long>? TryRead()
     {
-        var offsets = new Dictionary<TopicPartition, long>();
         // Kafka creates its checkpoints empty.
         if (disk.FileLength(_path) == 0) return null;
-        var entries = TextCheckpoint.TryRead(disk, _path, fields: 3);
-        HasChecksum = entries is [.., [ChecksumTopic, _, _]];
-        if (HasChecksum)
+
+        var offsets = TryParseFile();
+        if (offsets is null)
         {
-            var lines = entries!.ConvertAll(entry => string.Join(' ', entry));
-            entries = lines[^1] == ChecksumLine(Encoding.UTF8.GetBytes(string.Join('\n', lines[..^1]))) ? entries[..^1] : null;
+            StorageEvents.Unreadable(logger, _path);
         }
-        foreach (var entry in entries ?? [])
-        {
-            if (!TextCheckpoint.TryInt(entry[1], out var partition) || !TextCheckpoint.TryLong(entry[2], out var offset) || offset < 0)
-            {
-                entries = null;
-                break;
-            }
-            offsets[new TopicPartition(entry[0], partition)] = offset;
-        }
-        if (entries is not null) return offsets;
-        StorageEvents.Unreadable(logger, _path);
-        return null;
+
+        return offsets;
     }
 
     /// <summary>Replaces the file and syncs it. Blocks on the disk, so do not call it on an actor's thread.</summary>
@@ -67,7 +55,34 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
         }
         var lines = Encoding.UTF8.GetBytes(text.ToString());
         var checksum = Encoding.UTF8.GetBytes(ChecksumLine(lines.AsSpan().TrimEnd((byte)'\n')) + '\n');
-        disk.Replace(_path, [.. Encoding.UTF8.GetBytes(TextCheckpoint.HeaderOf(count + 1)), .. lines, .. checksum], sync: true);
+        var header = Encoding.UTF8.GetBytes(TextCheckpoint.HeaderOf(count + 1));
+        disk.Replace(_path, [.. header, .. lines, .. checksum], sync: true);
+    }
+
+    /// <returns>Null if the file is damaged.</returns>
+    private Dictionary<TopicPartition, long>? TryParseFile()
+    {
+        var entries = TextCheckpoint.TryRead(disk, _path, fields: 3);
+        HasChecksum = entries is [.., [ChecksumTopic, _, _]];
+        if (entries is null) return null;
+
+        if (HasChecksum)
+        {
+            var lines = entries.ConvertAll(entry => string.Join(' ', entry));
+            var body = Encoding.UTF8.GetBytes(string.Join('\n', lines[..^1]));
+            if (lines[^1] != ChecksumLine(body)) return null;
+            entries = entries[..^1];
+        }
+
+        var offsets = new Dictionary<TopicPartition, long>();
+        foreach (var entry in entries)
+        {
+            if (!TextCheckpoint.TryInt(entry[1], out var partition)) return null;
+            if (!TextCheckpoint.TryLong(entry[2], out var offset) || offset < 0) return null;
+            offsets[new TopicPartition(entry[0], partition)] = offset;
+        }
+
+        return offsets;
     }
 
     private static string ChecksumLine(ReadOnlySpan<byte> lines) =>

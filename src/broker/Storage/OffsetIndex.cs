@@ -2,7 +2,14 @@ using System.Buffers.Binary;
 
 namespace Milena.Storage;
 
-/// <summary>Sparse map from offsets to positions: int32 offset relative to the segment's base, int32 position of the batch that holds it.</summary>
+/// <summary>Sparse map from offsets to positions in a segment.</summary>
+/// <remarks>
+/// An entry, big-endian:
+/// <code>
+/// byte 0   int32   offset, relative to the segment's base offset
+/// byte 4   int32   position of the batch that holds it
+/// </code>
+/// </remarks>
 internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : IDisposable
 {
     public const int EntryBytes = 8;
@@ -17,7 +24,10 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         if (!_entries.TryOpenSealed()) return false;
         if (Count == 0) return true;
         var (offset, position) = At(Count - 1);
-        return offset >= baseOffset && position >= 0 && position < segmentBytes && (Count == 1 || At(0).Offset < offset);
+        var fitsSegment = offset >= baseOffset && position >= 0 && position < segmentBytes;
+        if (!fitsSegment) return false;
+
+        return Count == 1 || At(0).Offset < offset;
     }
 
     /// <param name="lastOffset">Last offset of the batch at <paramref name="position"/>.</param>
@@ -39,8 +49,8 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     /// <summary>The entry of the largest offset that is not above <paramref name="offset"/>; the segment's start when there is none.</summary>
     public (long Offset, int Position) Floor(long offset)
     {
-        Span<byte> entry = stackalloc byte[EntryBytes];
-        return _entries.Floor(offset - baseOffset, entry) < 0 ? (baseOffset, 0) : Parse(entry);
+        FloorIndex(offset, out var entry);
+        return entry;
     }
 
     /// <summary>Like <see cref="Floor"/>, with the entry's number: -1 when there is none.</summary>
@@ -72,7 +82,8 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     public void TruncateTo(long offset)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        _entries.Truncate(_entries.Floor(offset - 1 - baseOffset, entry) + 1);
+        var lastKeptIndex = _entries.Floor(offset - 1 - baseOffset, entry);
+        _entries.Truncate(lastKeptIndex + 1);
     }
 
     public void Dispose() => _entries.Dispose();

@@ -20,8 +20,8 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
 
     public void OnAppended(int appended)
     {
-        var cached = folder.Environment.CachedBytes;
-        if (cached < 0 || folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return;
+        var cachedBytes = folder.Environment.CachedBytes;
+        if (cachedBytes < 0 || folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return;
         _appendedSinceEviction += appended;
         if (_appendedSinceEviction < EvictionStep || _evicting) return;
         _appendedSinceEviction = 0;
@@ -31,7 +31,7 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
             return;
         }
         _evicting = true;
-        folder.Environment.RunInBackground(() => Evict(cached, cached + (EvictionSteps * EvictionStep)));
+        folder.Environment.RunInBackground(() => Evict(cachedBytes, cachedBytes + (EvictionSteps * EvictionStep)));
     }
 
     /// <param name="from">The distance in bytes from the log's end to the newest byte to evict.</param>
@@ -40,20 +40,23 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
     {
         try
         {
-            var all = segments.All;
-            long behind = 0;
-            for (var i = all.Length - 1; i >= 0 && behind < to; i--)
+            var allSegments = segments.All;
+            long distanceFromEnd = 0;
+            for (var i = allSegments.Length - 1; i >= 0 && distanceFromEnd < to; i--)
             {
-                if (!all[i].TryAcquire()) return;
+                var segment = allSegments[i];
+                if (!segment.TryAcquire()) return;
                 try
                 {
-                    var size = all[i].Size;
-                    all[i].Evict(Math.Max(0, size - (to - behind)), size - Math.Max(0, from - behind));
-                    behind += size;
+                    var size = segment.Size;
+                    var startPosition = Math.Max(0, size - (to - distanceFromEnd));
+                    var endPosition = size - Math.Max(0, from - distanceFromEnd);
+                    segment.Evict(startPosition, endPosition);
+                    distanceFromEnd += size;
                 }
                 finally
                 {
-                    segments.Release(all[i]);
+                    segments.Release(segment);
                 }
             }
         }

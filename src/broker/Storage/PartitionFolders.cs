@@ -44,11 +44,15 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         return TryRun(removal, MarkFolder) ? removal.Target : null;
     }
 
-    public void DeleteMarked(string folder) => TryRun(new Removal(default, folder, folder, deletesFiles: true) { IsMarked = true }, Finish);
+    public void DeleteMarked(string folder)
+    {
+        var removal = new Removal(partition: default, folder, target: folder, deletesFiles: true) { IsMarked = true };
+        TryRun(removal, Finish);
+    }
 
     public void Delete(TopicPartition partition, string folder)
     {
-        if (MarkDeleted(partition, folder) is { } marked) DeleteMarked(marked);
+        if (MarkDeleted(partition, folder) is { } markedFolder) DeleteMarked(markedFolder);
     }
 
     public void FinishRemovals()
@@ -68,7 +72,7 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         }
         catch (IOException error) when (Shortages.Classify(error) == Shortage.FileInUse)
         {
-            // Windows renames no folder with an open file. Late readers lose theirs, and their clients fetch again.
+            // Windows cannot rename a folder with an open file. Late readers fail, and their clients fetch again.
             _disk.OpenFiles.CloseAllIn(folder);
             _disk.MoveFolder(folder, target);
         }
@@ -89,10 +93,10 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
 
     private bool ExistsInOtherCase(string path) => _disk.FolderExists(path) && !_disk.Folders(directory).Contains(path);
 
-    private string MarkedPath(TopicPartition partition, Func<TopicPartition, Guid, string> nameOf)
+    private string MarkedPath(TopicPartition partition, Func<TopicPartition, Guid, string> createName)
     {
         if (_disk.IsReservedName(partition.ToString())) partition = partition with { Topic = LogFiles.NumberedFolder(partition.Topic, 1) };
-        return Path.Combine(directory, nameOf(partition, environment.NextUuid()));
+        return Path.Combine(directory, createName(partition, environment.NextUuid()));
     }
 
     /// <returns>False if the removal is postponed.</returns>

@@ -20,7 +20,9 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
         for (var i = 0; i < segments.Count && segments[i].BaseOffset < offset; i++)
         {
             var segment = segments[i];
-            if (segment.Size == 0 || (i < segments.Count - 1 && segments[i + 1].BaseOffset <= producers.EndOffset)) continue;
+            var isAlreadyApplied = i < segments.Count - 1 && segments[i + 1].BaseOffset <= producers.EndOffset;
+            if (segment.Size == 0 || isAlreadyApplied) continue;
+
             segment.TryFindStart(producers.EndOffset, segment.Size, out var position, out _);
             var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
@@ -37,7 +39,11 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
         if (header.IsControl && header.HasProducerId)
         {
             var batch = new byte[header.SizeInBytes];
-            if (segment.File.Read(position, batch) == batch.Length && EndTransactionMarker.TryRead(batch, out var read)) marker = read;
+            var bytesRead = segment.File.Read(position, batch);
+            if (bytesRead == batch.Length && EndTransactionMarker.TryRead(batch, out var parsedMarker))
+            {
+                marker = parsedMarker;
+            }
         }
         return producers.Apply(header, marker);
     }
@@ -46,25 +52,39 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
     {
         // Ignore snapshots below the first segment, because the records in between are gone. An unknown producer may send any sequence, but a
         // producer with outdated state would be rejected.
-        var first = segments.Count > 0 ? segments[0].BaseOffset : 0;
-        var snapshots = new List<long>();
-        foreach (var path in MayHaveSnapshots ? environment.Disk.Files(folder) : [])
+        var firstBaseOffset = segments.Count > 0 ? segments[0].BaseOffset : 0;
+        var snapshotOffsets = ListSnapshotOffsets(firstBaseOffset, offset);
+        for (var i = snapshotOffsets.Count - 1; i >= 0; i--)
         {
-            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var at) && at >= first && at <= offset) snapshots.Add(at);
-        }
-        snapshots.Sort();
-        for (var i = snapshots.Count - 1; i >= 0; i--)
-        {
-            var path = LogFiles.Path(folder, snapshots[i], LogFiles.SnapshotSuffix);
+            var path = LogFiles.Path(folder, snapshotOffsets[i], LogFiles.SnapshotSuffix);
             if (ProducerSnapshot.TryRead(environment.Disk.ReadAll(path)) is { } restored)
             {
-                producers.Restore(restored, snapshots[i]);
-                EarlierBatches.Recall(producers, segments, snapshots[i], environment.NowMs);
+                producers.Restore(restored, snapshotOffsets[i]);
+                EarlierBatches.RestoreFromLog(producers, segments, snapshotOffsets[i], environment.NowMs);
                 return;
             }
             StorageEvents.Unreadable(environment.Logger, path);
             environment.Disk.DeleteFile(path);
         }
         producers.Clear(0);
+    }
+
+    /// <returns>In ascending order.</returns>
+    private List<long> ListSnapshotOffsets(long minOffset, long maxOffset)
+    {
+        var offsets = new List<long>();
+        if (!MayHaveSnapshots)
+        {
+            return offsets;
+        }
+
+        foreach (var path in environment.Disk.Files(folder))
+        {
+            if (!LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var offset)) continue;
+            if (offset >= minOffset && offset <= maxOffset) offsets.Add(offset);
+        }
+
+        offsets.Sort();
+        return offsets;
     }
 }

@@ -5,8 +5,20 @@ namespace Milena.Storage;
 
 /// <summary>The file <c>{offset}.snapshot</c>: every producer's state as of that offset.</summary>
 /// <remarks>
-/// int16 version 1, uint32 CRC-32C of what follows, int32 count, then per producer: int64 id, int16 epoch, int32 last sequence, int64 last
-/// offset, int32 offset delta, int64 timestamp, int32 coordinator epoch, int64 first offset of the open transaction or -1.
+/// Big-endian:
+/// <code>
+/// header         byte  0   int16    version, 1
+///                byte  2   uint32   CRC-32C of all that follows
+///                byte  6   int32    number of producers
+/// each producer  byte  0   int64    producer id
+///                byte  8   int16    producer epoch
+///                byte 10   int32    last sequence
+///                byte 14   int64    last offset
+///                byte 22   int32    offset delta
+///                byte 26   int64    timestamp
+///                byte 34   int32    coordinator epoch
+///                byte 38   int64    first offset of the open transaction, or -1
+/// </code>
 /// </remarks>
 internal static class ProducerSnapshot
 {
@@ -44,12 +56,12 @@ internal static class ProducerSnapshot
 
     private static void WriteEntry(Span<byte> entry, ProducerState producer)
     {
-        var last = producer.LastBatch ?? new ProducerBatch(RecordBatchHeader.None, RecordBatchHeader.None, 0, RecordBatchHeader.None);
+        var lastBatch = producer.LastBatch ?? new ProducerBatch(RecordBatchHeader.None, RecordBatchHeader.None, 0, RecordBatchHeader.None);
         BinaryPrimitives.WriteInt64BigEndian(entry, producer.ProducerId);
         BinaryPrimitives.WriteInt16BigEndian(entry[8..], producer.Epoch);
-        BinaryPrimitives.WriteInt32BigEndian(entry[10..], last.LastSequence);
-        BinaryPrimitives.WriteInt64BigEndian(entry[14..], last.LastOffset);
-        BinaryPrimitives.WriteInt32BigEndian(entry[22..], last.OffsetDelta);
+        BinaryPrimitives.WriteInt32BigEndian(entry[10..], lastBatch.LastSequence);
+        BinaryPrimitives.WriteInt64BigEndian(entry[14..], lastBatch.LastOffset);
+        BinaryPrimitives.WriteInt32BigEndian(entry[22..], lastBatch.OffsetDelta);
         BinaryPrimitives.WriteInt64BigEndian(entry[26..], producer.LastTimestamp);
         BinaryPrimitives.WriteInt32BigEndian(entry[34..], producer.CoordinatorEpoch);
         BinaryPrimitives.WriteInt64BigEndian(entry[38..], producer.TransactionFirstOffset);
@@ -68,8 +80,9 @@ internal static class ProducerSnapshot
         var lastOffset = BinaryPrimitives.ReadInt64BigEndian(entry[14..]);
         if (lastOffset >= 0)
         {
-            producer.Add(new ProducerBatch(
-                BinaryPrimitives.ReadInt32BigEndian(entry[10..]), lastOffset, BinaryPrimitives.ReadInt32BigEndian(entry[22..]), timestamp));
+            var lastSequence = BinaryPrimitives.ReadInt32BigEndian(entry[10..]);
+            var offsetDelta = BinaryPrimitives.ReadInt32BigEndian(entry[22..]);
+            producer.Add(new ProducerBatch(lastSequence, lastOffset, offsetDelta, timestamp));
         }
         return producer;
     }

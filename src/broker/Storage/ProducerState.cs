@@ -7,6 +7,8 @@ namespace Milena.Storage;
 internal readonly record struct ProducerBatch(int LastSequence, long LastOffset, int OffsetDelta, long Timestamp)
 {
     public long FirstOffset => LastOffset - OffsetDelta;
+
+    // Sequences wrap around from int.MaxValue to 0.
     public int FirstSequence => (int)(((long)LastSequence - OffsetDelta) & int.MaxValue);
 }
 
@@ -22,6 +24,7 @@ internal sealed class ProducerState(long producerId)
         private ProducerBatch _first;
     }
 
+    // A ring buffer of the newest batches.
     private Window _batches;
     private int _oldest;
     private int _count;
@@ -78,8 +81,12 @@ internal sealed class ProducerState(long producerId)
     public void RecallFrom(ProducerState other)
     {
         if (other.Epoch != Epoch || LastBatch is not { } last) return;
-        var known = ListBatches().UnionBy(other.ListBatches(), batch => batch.LastOffset);
-        Recall([.. known.Where(batch => batch.LastOffset < last.LastOffset).OrderBy(batch => batch.LastOffset)]);
+
+        var earlierBatches = ListBatches()
+            .UnionBy(other.ListBatches(), batch => batch.LastOffset)
+            .Where(batch => batch.LastOffset < last.LastOffset)
+            .OrderBy(batch => batch.LastOffset);
+        Recall([.. earlierBatches]);
     }
 
     public bool TryFindDuplicate(in RecordBatchHeader header, out ProducerBatch duplicate)

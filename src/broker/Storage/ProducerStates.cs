@@ -78,18 +78,42 @@ internal sealed class ProducerStates
             message = $"Producer {header.ProducerId} sent epoch {header.ProducerEpoch}, which epoch {producer.Epoch} has replaced.";
             return ErrorCode.InvalidProducerEpoch;
         }
-        if (marker is { } end)
+
+        if (marker is { } endMarker)
         {
-            if (entry == Log.EarlierEpoch && producer.InTransaction && header.ProducerEpoch == producer.Epoch)
-            {
-                message =
-                    $"The marker of producer {header.ProducerId} with epoch {header.ProducerEpoch} comes after its transaction, and another is open.";
-                return ErrorCode.InvalidProducerEpoch;
-            }
-            if (end.CoordinatorEpoch >= producer.CoordinatorEpoch) return ErrorCode.None;
-            message = $"Coordinator epoch {end.CoordinatorEpoch} for producer {header.ProducerId} is older than {producer.CoordinatorEpoch}.";
+            return ValidateMarker(producer, header, endMarker, entry, out message);
+        }
+
+        return ValidateDataBatch(producer, header, origin, entry, out message);
+    }
+
+    private static ErrorCode ValidateMarker(
+        ProducerState producer,
+        in RecordBatchHeader header,
+        in EndTransactionMarker marker,
+        long entry,
+        out string? message)
+    {
+        if (entry == Log.EarlierEpoch && producer.InTransaction && header.ProducerEpoch == producer.Epoch)
+        {
+            message =
+                $"The marker of producer {header.ProducerId} with epoch {header.ProducerEpoch} comes after its transaction, and another is open.";
+            return ErrorCode.InvalidProducerEpoch;
+        }
+
+        if (marker.CoordinatorEpoch < producer.CoordinatorEpoch)
+        {
+            message = $"Coordinator epoch {marker.CoordinatorEpoch} for producer {header.ProducerId} is older than {producer.CoordinatorEpoch}.";
             return ErrorCode.TransactionCoordinatorFenced;
         }
+
+        message = null;
+        return ErrorCode.None;
+    }
+
+    private static ErrorCode ValidateDataBatch(
+        ProducerState producer, in RecordBatchHeader header, AppendOrigin origin, long entry, out string? message)
+    {
         if (origin == AppendOrigin.Client && !IsInSequence(producer, header))
         {
             message =
@@ -97,14 +121,23 @@ internal sealed class ProducerStates
                     + $"{producer.LastBatch?.LastSequence ?? RecordBatchHeader.None} at epoch {producer.Epoch}.";
             return ErrorCode.OutOfOrderSequenceNumber;
         }
-        if (header.IsTransactional && !producer.InTransaction && entry != Log.AnyTransaction && entry != producer.LastMarkerOffset)
+
+        var beginsTransaction = header.IsTransactional && !producer.InTransaction;
+        var hasMarkerSinceVerification = entry != Log.AnyTransaction && entry != producer.LastMarkerOffset;
+        if (beginsTransaction && hasMarkerSinceVerification)
         {
             message = $"The transaction of producer {header.ProducerId} with epoch {header.ProducerEpoch} has ended in this partition.";
             return ErrorCode.InvalidTxnState;
         }
-        if (!producer.InTransaction || header.IsTransactional) return ErrorCode.None;
-        message = $"Expected a transactional write from producer {header.ProducerId}.";
-        return ErrorCode.InvalidTxnState;
+
+        if (producer.InTransaction && !header.IsTransactional)
+        {
+            message = $"Expected a transactional write from producer {header.ProducerId}.";
+            return ErrorCode.InvalidTxnState;
+        }
+
+        message = null;
+        return ErrorCode.None;
     }
 
     /// <summary>Updates the state for an appended batch.</summary>
@@ -114,7 +147,16 @@ internal sealed class ProducerStates
         EndOffset = header.NextOffset;
         if (!header.HasProducerId) return null;
         if (header.IsControl && marker is null) return null;
-        lock (_lock) return IsForeign(header) ? TrackForeign(header, marker) : Track(header, marker, appendedAt);
+
+        lock (_lock)
+        {
+            if (IsForeign(header))
+            {
+                return TrackForeign(header, marker);
+            }
+
+            return Track(header, marker, appendedAt);
+        }
     }
 
     public bool IsForeign(in RecordBatchHeader header) => OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
@@ -131,9 +173,13 @@ internal sealed class ProducerStates
     {
         lock (_lock)
         {
-            return _producers.TryGetValue(producerId, out var producer)
-                ? (producer.InTransaction && producer.Epoch == epoch, producer.LastMarkerOffset)
-                : (false, RecordBatchHeader.None);
+            if (!_producers.TryGetValue(producerId, out var producer))
+            {
+                return (IsOpen: false, Entry: RecordBatchHeader.None);
+            }
+
+            var isOpen = producer.InTransaction && producer.Epoch == epoch;
+            return (isOpen, producer.LastMarkerOffset);
         }
     }
 
@@ -141,25 +187,29 @@ internal sealed class ProducerStates
     {
         lock (_lock)
         {
-            return
-            [
-                .. _producers.Values.Select(producer => new ProducerDescription(
-                    producer.ProducerId, producer.Epoch, producer.LastBatch?.LastSequence ?? RecordBatchHeader.None,
-                    producer.LastTimestamp, producer.CoordinatorEpoch, producer.TransactionFirstOffset)),
-            ];
+            return [.. _producers.Values.Select(DescribeProducer)];
         }
     }
+
+    private static ProducerDescription DescribeProducer(ProducerState producer) => new(
+        producer.ProducerId,
+        producer.Epoch,
+        producer.LastBatch?.LastSequence ?? RecordBatchHeader.None,
+        producer.LastTimestamp,
+        producer.CoordinatorEpoch,
+        producer.TransactionFirstOffset);
 
     private CompletedTransaction? Track(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         if (!_producers.TryGetValue(header.ProducerId, out var producer))
         {
-            _producers.Add(header.ProducerId, producer = new ProducerState(header.ProducerId));
+            producer = new ProducerState(header.ProducerId);
+            _producers.Add(header.ProducerId, producer);
         }
         producer.MoveTo(header.ProducerEpoch);
         producer.LastTimestamp = header.MaxTimestamp;
         producer.AppendedAt = appendedAt;
-        if (marker is { } end) return Complete(producer, end, header.BaseOffset);
+        if (marker is { } endMarker) return Complete(producer, endMarker, header.BaseOffset);
         producer.Add(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
         if (header.IsTransactional && !producer.InTransaction)
         {
@@ -170,30 +220,38 @@ internal sealed class ProducerStates
     }
 
     /// <summary>
-    /// A producer of this cluster may get the same id later. It must not meet the other cluster's sequences, epoch or coordinator epoch.
+    /// Keeps another cluster's producer only while its transaction is open. A producer of this cluster may get the same
+    /// id later, and must not be checked against the other's sequences, epoch or coordinator epoch.
     /// </summary>
     private CompletedTransaction? TrackForeign(in RecordBatchHeader header, in EndTransactionMarker? marker)
     {
-        var completed = header.IsTransactional || marker is not null ? Track(header, marker) : null;
+        CompletedTransaction? completed = null;
+        if (header.IsTransactional || marker is not null)
+        {
+            completed = Track(header, marker);
+        }
+
         if (_producers.TryGetValue(header.ProducerId, out var producer) && !producer.InTransaction) _producers.Remove(header.ProducerId);
         return completed;
     }
 
     /// <summary>The last stable offset after <paramref name="completed"/> ended: no other transaction was open below it.</summary>
-    public long LastStableOffset(in CompletedTransaction completed) =>
-        _ongoing.Count > 0 ? Math.Min(_ongoing.First().Key, completed.LastOffset + 1) : completed.LastOffset + 1;
+    public long LastStableOffset(in CompletedTransaction completed)
+    {
+        var offsetAfterMarker = completed.LastOffset + 1;
+        if (_ongoing.Count == 0)
+        {
+            return offsetAfterMarker;
+        }
+
+        return Math.Min(_ongoing.First().Key, offsetAfterMarker);
+    }
 
     /// <summary>Forgets transactions that ended below <paramref name="highWatermark"/>: they no longer limit the last stable offset.</summary>
-    public void OnHighWatermark(long highWatermark)
-    {
-        while (_unreplicated.Count > 0 && _unreplicated.First() is var first && first.Value < highWatermark) _unreplicated.Remove(first.Key);
-    }
+    public void OnHighWatermark(long highWatermark) => RemoveTransactionsEndedBelow(highWatermark);
 
     /// <summary>Forgets transactions that ended below the log start offset, because their records are deleted.</summary>
-    public void OnLogStart(long logStartOffset)
-    {
-        while (_unreplicated.Count > 0 && _unreplicated.First() is var first && first.Value < logStartOffset) _unreplicated.Remove(first.Key);
-    }
+    public void OnLogStart(long logStartOffset) => RemoveTransactionsEndedBelow(logStartOffset);
 
     /// <summary>Forgets producers that were silent for the expiration time and have no open transaction.</summary>
     /// <param name="monotonicNow">By the clock of <see cref="ProducerState.AppendedAt"/>; not needed while a log is loaded.</param>
@@ -203,8 +261,16 @@ internal sealed class ProducerStates
         List<long>? expired = null;
         foreach (var producer in _producers.Values)
         {
-            if (monotonicNow - producer.AppendedAt < minIdle) continue;
-            if (!producer.InTransaction && nowMs - producer.LastTimestamp >= expirationMs) (expired ??= []).Add(producer.ProducerId);
+            var hasAppendedRecently = monotonicNow is { } now
+                && producer.AppendedAt is { } appendedAt
+                && now - appendedAt < minIdle;
+            if (hasAppendedRecently || producer.InTransaction) continue;
+
+            if (nowMs - producer.LastTimestamp >= expirationMs)
+            {
+                expired ??= [];
+                expired.Add(producer.ProducerId);
+            }
         }
         if (expired is null) return;
         lock (_lock)
@@ -234,22 +300,37 @@ internal sealed class ProducerStates
         }
     }
 
+    private void RemoveTransactionsEndedBelow(long offset)
+    {
+        while (_unreplicated.Count > 0)
+        {
+            var (firstOffset, markerOffset) = _unreplicated.First();
+            if (markerOffset >= offset)
+            {
+                return;
+            }
+
+            _unreplicated.Remove(firstOffset);
+        }
+    }
+
     private static bool IsInSequence(ProducerState producer, in RecordBatchHeader header)
     {
         if (header.ProducerEpoch != producer.Epoch) return header.BaseSequence == 0 || producer.Epoch == RecordBatchHeader.None;
-        var last = producer.LastBatch?.LastSequence ?? RecordBatchHeader.None;
-        return header.BaseSequence == last + 1L || (header.BaseSequence == 0 && last == int.MaxValue);
+        var lastSequence = producer.LastBatch?.LastSequence ?? RecordBatchHeader.None;
+        var wrapsAround = header.BaseSequence == 0 && lastSequence == int.MaxValue;
+        return header.BaseSequence == lastSequence + 1L || wrapsAround;
     }
 
-    private CompletedTransaction? Complete(ProducerState producer, in EndTransactionMarker end, long offset)
+    private CompletedTransaction? Complete(ProducerState producer, in EndTransactionMarker marker, long offset)
     {
-        producer.CoordinatorEpoch = end.CoordinatorEpoch;
+        producer.CoordinatorEpoch = marker.CoordinatorEpoch;
         producer.LastMarkerOffset = offset;
         if (!producer.InTransaction) return null;
-        var first = producer.TransactionFirstOffset;
+        var firstOffset = producer.TransactionFirstOffset;
         producer.TransactionFirstOffset = RecordBatchHeader.None;
-        _ongoing.Remove(first);
-        _unreplicated[first] = offset;
-        return new CompletedTransaction(producer.ProducerId, first, offset, end.Type == ControlRecordType.Abort);
+        _ongoing.Remove(firstOffset);
+        _unreplicated[firstOffset] = offset;
+        return new CompletedTransaction(producer.ProducerId, firstOffset, offset, marker.Type == ControlRecordType.Abort);
     }
 }

@@ -7,8 +7,8 @@ namespace Milena.Storage;
 /// <summary>A range of the log in one file, with its indexes.</summary>
 /// <remarks>
 /// One writer, any number of readers. The files stay readable, even after a rename, while the segment is held: by the log itself, or by a reader
-/// between <see cref="TryAcquire"/> and <see cref="Release"/>. The last holder closes the files, and deletes them if the segment is condemned
-/// (marked for deletion).
+/// between <see cref="TryAcquire"/> and <see cref="Release"/>. The last holder closes the files, and deletes them if
+/// the segment is marked for deletion.
 /// </remarks>
 internal sealed class Segment
 {
@@ -136,7 +136,7 @@ internal sealed class Segment
         {
             return File.Read(position, destination);
         }
-        catch (FileNotFoundException) when (!File.IsForbidden)
+        catch (FileNotFoundException) when (!File.IsReopenPrevented)
         {
             return 0;
         }
@@ -147,29 +147,54 @@ internal sealed class Segment
     [SkipLocalsInit]
     public bool TryFindStart(long offset, int end, out int position, out long baseOffset)
     {
-        DamagedRange? damage = null;
+        DamagedRange? precedingDamage = null;
         foreach (var range in Damage)
         {
-            if (range.To <= offset) damage = range;
+            if (range.To <= offset) precedingDamage = range;
         }
-        position = damage?.ResumePosition ?? 0;
-        baseOffset = damage?.To ?? BaseOffset;
-        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        position = precedingDamage?.ResumePosition ?? 0;
+        baseOffset = precedingDamage?.To ?? BaseOffset;
+
         var index = Offsets.FloorIndex(offset, out var entry);
-        for (var tried = 0; index >= 0 && tried < MaxWrongEntries; tried++)
+        if (index < 0)
         {
-            if (damage is not null && entry.Offset < damage.To) return tried == 0;
-            if (entry.Position >= 0 && entry.Position <= end - bytes.Length && ReadIfPresent(entry.Position, bytes) == bytes.Length
-                && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.LastOffset == entry.Offset && entry.Offset <= offset)
+            return true;
+        }
+
+        // Walk back through the index until an entry agrees with its batch.
+        for (var wrongEntries = 0; wrongEntries < MaxWrongEntries; wrongEntries++)
+        {
+            var isIndexValid = wrongEntries == 0;
+            if (precedingDamage is not null && entry.Offset < precedingDamage.To) return isIndexValid;
+
+            var matchesBatch = TryReadHeader(entry.Position, end, out var header) && header.LastOffset == entry.Offset;
+            if (matchesBatch && entry.Offset <= offset)
             {
                 position = entry.Position;
                 baseOffset = header.BaseOffset;
-                return tried == 0;
+                return isIndexValid;
             }
-            if (--index < 0) return false;
+
+            index--;
+            if (index < 0) return false;
             entry = Offsets.At(index);
         }
-        return index < 0;
+
+        return false;
+    }
+
+    [SkipLocalsInit]
+    private bool TryReadHeader(int position, int end, out RecordBatchHeader header)
+    {
+        header = default;
+        if (position < 0 || position > end - RecordBatchHeader.Size)
+        {
+            return false;
+        }
+
+        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        var bytesRead = ReadIfPresent(position, bytes);
+        return bytesRead == bytes.Length && RecordBatchHeader.TryRead(bytes, out header) == ErrorCode.None;
     }
 
     /// <summary>Finds the batch that holds <paramref name="offset"/>, or the first batch after it.</summary>
@@ -200,22 +225,20 @@ internal sealed class Segment
     [SkipLocalsInit]
     public long? ReadTail()
     {
-        var (timestamp, offset) = Times.Last;
-        Volatile.Write(ref _largestTimestamp, timestamp);
-        OffsetOfLargestTimestamp = offset;
+        ReadLargestTimestamp();
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
         if (ReadFirstTimestamp() is { } earliest) FirstTimestamp = earliest;
 
-        var next = BaseOffset;
+        var nextOffset = BaseOffset;
         TryFindStart(long.MaxValue, _size, out var start, out _);
         var scanner = new BatchScanner(File, start, _size, buffer);
         while (scanner.MoveNext())
         {
             TrackTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset);
-            if (scanner.Header.NextOffset <= next) return null;
-            next = scanner.Header.NextOffset;
+            if (scanner.Header.NextOffset <= nextOffset) return null;
+            nextOffset = scanner.Header.NextOffset;
         }
-        return scanner.Damaged ? null : next;
+        return scanner.Damaged ? null : nextOffset;
     }
 
     /// <returns>The maximum timestamp of the first batch; null in an empty segment.</returns>
@@ -223,8 +246,13 @@ internal sealed class Segment
     public long? ReadFirstTimestamp()
     {
         Span<byte> buffer = stackalloc byte[RecordBatchHeader.Size];
-        var first = new BatchScanner(File, 0, _size, buffer);
-        return _size > 0 && first.MoveNext() ? first.Header.MaxTimestamp : null;
+        var scanner = new BatchScanner(File, 0, _size, buffer);
+        if (_size <= 0 || !scanner.MoveNext())
+        {
+            return null;
+        }
+
+        return scanner.Header.MaxTimestamp;
     }
 
     /// <summary>Reads only the time index, which is enough for a sealed segment.</summary>
@@ -286,7 +314,8 @@ internal sealed class Segment
     public int TruncateTo(long offset)
     {
         var size = _size;
-        // Damage that reaches the new end goes with it, because the log's end must be readable.
+
+        // Also drop a damaged range that reaches the new end, because the log's end must be readable.
         foreach (var range in Damage.Reverse())
         {
             if (range.To >= offset) offset = Math.Min(offset, range.From);
@@ -297,9 +326,16 @@ internal sealed class Segment
         Offsets.TruncateTo(offset);
         Times.TruncateTo(offset);
         MakeWritable();
-        if (position > 0) Transactions.TruncateTo(offset);
-        else Transactions.Clear();
-        NeedsRewrite &= position > 0;
+        if (position > 0)
+        {
+            Transactions.TruncateTo(offset);
+        }
+        else
+        {
+            Transactions.Clear();
+            NeedsRewrite = false;
+        }
+
         _size = position;
         _truncated = true;
         _bytesSinceIndexEntry = 0;
@@ -315,9 +351,9 @@ internal sealed class Segment
         var holders = Volatile.Read(ref _holders);
         while (holders > 0)
         {
-            var seen = Interlocked.CompareExchange(ref _holders, holders + 1, holders);
-            if (seen == holders) return true;
-            holders = seen;
+            var actualHolders = Interlocked.CompareExchange(ref _holders, holders + 1, holders);
+            if (actualHolders == holders) return true;
+            holders = actualHolders;
         }
         return false;
     }
@@ -325,18 +361,20 @@ internal sealed class Segment
     /// <summary>Calls <see cref="DropHold"/>, and <see cref="End"/> if the caller was the last holder.</summary>
     public void Release()
     {
-        if (DropHold()) End();
+        var wasLastHold = DropHold();
+        if (wasLastHold) End();
     }
 
     /// <returns>True if the caller was the last holder, and must now call <see cref="End"/>.</returns>
     public bool DropHold() => Interlocked.Decrement(ref _holders) == 0;
 
-    /// <summary>Closes the files, and deletes them if the segment is condemned. Deleting large files is slow.</summary>
+    /// <summary>Closes the files, and deletes them if they are marked for deletion, which can be slow.</summary>
     public void End()
     {
         CloseFiles();
         if (!_markedForDeletion) return;
-        // A file whose renaming has failed may be a part of the log again, since that was reopened.
+
+        // Delete only renamed files. If a rename has failed, the log was reopened, and may use that file again.
         foreach (var path in FilePaths.Where(path => path.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal))) _disk.DeleteFile(path);
     }
 

@@ -7,6 +7,7 @@ namespace Milena.Storage;
 internal static class TextCheckpoint
 {
     private const string Version = "0";
+    private const int HeaderLines = 2;
 
     /// <summary>The entries' fields; null when the file is damaged. A missing file holds no entries.</summary>
     public static List<string[]>? TryRead(IDisk disk, string path, int fields)
@@ -17,9 +18,11 @@ internal static class TextCheckpoint
         // Require the final line break. A file written without a sync may be incomplete after a crash, and "5 58" cut to "5 5" would still parse.
         if (bytes is not [.., (byte)'\n']) return null;
         var lines = Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        if (lines.Length < 2 || lines[0] != Version) return null;
-        if (!int.TryParse(lines[1], NumberStyles.None, CultureInfo.InvariantCulture, out var count) || lines.Length != count + 2) return null;
-        var entries = lines.Skip(2).Select(line => line.Split(' ')).ToList();
+        if (lines.Length < HeaderLines || lines[0] != Version) return null;
+        if (!int.TryParse(lines[1], NumberStyles.None, CultureInfo.InvariantCulture, out var count)) return null;
+        if (lines.Length != count + HeaderLines) return null;
+
+        var entries = lines.Skip(HeaderLines).Select(line => line.Split(' ')).ToList();
         return entries.TrueForAll(entry => entry.Length == fields) ? entries : null;
     }
 

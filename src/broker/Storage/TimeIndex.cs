@@ -3,7 +3,14 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Sparse map from timestamps to offsets: int64 largest timestamp so far, int32 relative offset of the batch that has it.</summary>
+/// <summary>Sparse map from timestamps to offsets.</summary>
+/// <remarks>
+/// An entry, big-endian:
+/// <code>
+/// byte 0   int64   the largest timestamp so far
+/// byte 8   int32   offset of the batch that has it, relative to the segment's base offset
+/// </code>
+/// </remarks>
 internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDisposable
 {
     public const int EntryBytes = 12;
@@ -17,7 +24,9 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         if (!_entries.TryOpenSealed()) return false;
         if (Count == 0) return true;
         var (timestamp, offset) = At(Count - 1);
-        return offset >= baseOffset && (Count == 1 || At(0).Timestamp < timestamp);
+        if (offset < baseOffset) return false;
+
+        return Count == 1 || At(0).Timestamp < timestamp;
     }
 
     /// <summary>
@@ -61,7 +70,8 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     public (long Timestamp, long Offset)? Floor(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        return _entries.Floor(timestamp - 1, entry) < 0 ? null : Parse(entry);
+        var index = _entries.Floor(timestamp - 1, entry);
+        return index < 0 ? null : Parse(entry);
     }
 
     public IEnumerable<(long Timestamp, long Offset)> Entries() => _entries.Entries(Parse);

@@ -6,6 +6,8 @@ namespace Milena.Storage;
 /// <summary>Finds the records of a log by their timestamps. Lock-free and thread-safe.</summary>
 internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, DamageDetector damage)
 {
+    private const int ReadAheadBytes = 1 << 14;
+
     /// <inheritdoc cref="Log.FindByTimestamp"/>
     public TimestampOffset FindByTimestamp(long timestampMs, long maxOffsetExclusive) => folder.Guard(() =>
     {
@@ -13,7 +15,9 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         foreach (var segment in segments.All)
         {
             if (segment.BaseOffset >= maxOffsetExclusive) break;
-            if ((segment.LargestTimestamp < timestampMs && segment.Damage.IsEmpty) || !segment.TryAcquire()) continue;
+
+            var mayHoldRecord = segment.LargestTimestamp >= timestampMs || !segment.Damage.IsEmpty;
+            if (!mayHoldRecord || !segment.TryAcquire()) continue;
             try
             {
                 var found = FindChecked(segment, startOffset, timestampMs);
@@ -54,18 +58,14 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     /// <returns>The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets the error.</returns>
     private TimestampOffset FindChecked(Segment segment, long fromOffset, long timestampMs)
     {
-        if (segments.BoundsOf(segment) is not { } bounds) return FindIn(segment, fromOffset, timestampMs, segment.BaseOffset);
-        var startAt = segment.BaseOffset;
-        if (segment.Times.Floor(timestampMs) is { } entry)
-        {
-            if (segment.TryLocate(entry.Offset, bounds.Size, out _, out var header) && header.MaxTimestamp == entry.Timestamp) startAt = entry.Offset;
-            else if (entry.Offset < bounds.EndOffset) damage.Suspect(segment);
-        }
-        using var reader = new BatchReader(bounds, epochs, readBytes: 1 << 14);
-        reader.Seek(Math.Max(startAt, fromOffset));
+        if (segments.BoundsOf(segment) is not { } bounds) return ScanForTimestamp(segment, fromOffset, timestampMs, segment.BaseOffset);
+
+        var searchStartOffset = FindSearchStartOffset(bounds, timestampMs);
+        using var reader = new BatchReader(bounds, epochs, ReadAheadBytes);
+        reader.Seek(Math.Max(searchStartOffset, fromOffset));
         while (reader.MoveNext())
         {
-            if (reader.Header.RecordCount == 0 || reader.Header.MaxTimestamp < timestampMs || reader.Header.LastOffset < fromOffset) continue;
+            if (!MayHoldRecord(reader.Header, fromOffset, timestampMs)) continue;
             if (FindInBatch(reader.Batch, reader.Header, fromOffset, timestampMs) is { IsFound: true } found) return found;
         }
         if (reader.Fault is null) return TimestampOffset.None;
@@ -74,9 +74,35 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         return new TimestampOffset(timestampMs, offset, epochs.EpochOf(offset) ?? -1);
     }
 
+    /// <summary>The offset from the time index if its batch confirms it; otherwise the segment's base offset.</summary>
+    private long FindSearchStartOffset(in SegmentBounds bounds, long timestampMs)
+    {
+        var segment = bounds.Segment;
+        if (segment.Times.Floor(timestampMs) is not { } entry)
+        {
+            return segment.BaseOffset;
+        }
+
+        var hasBatch = segment.TryLocate(entry.Offset, bounds.Size, out _, out var header);
+        if (hasBatch && header.MaxTimestamp == entry.Timestamp)
+        {
+            return entry.Offset;
+        }
+
+        if (entry.Offset < bounds.EndOffset)
+        {
+            damage.Suspect(segment);
+        }
+
+        return segment.BaseOffset;
+    }
+
+    private static bool MayHoldRecord(in RecordBatchHeader header, long fromOffset, long timestampMs) =>
+        header.RecordCount != 0 && header.MaxTimestamp >= timestampMs && header.LastOffset >= fromOffset;
+
     // Skips batches by the maximum timestamp in their header. Only a batch that may hold the record is read and decompressed.
     [SkipLocalsInit]
-    private static TimestampOffset FindIn(Segment segment, long fromOffset, long timestampMs, long startAt)
+    private static TimestampOffset ScanForTimestamp(Segment segment, long fromOffset, long timestampMs, long startAt)
     {
         var end = segment.Size;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
@@ -84,57 +110,81 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         var scanner = new BatchScanner(segment.File, Math.Min(position, end), end, buffer);
         while (scanner.MoveNext())
         {
-            if (scanner.Header.RecordCount == 0 || scanner.Header.MaxTimestamp < timestampMs || scanner.Header.LastOffset < fromOffset) continue;
-            if (Choose(FirstAt, segment, scanner.Header, scanner.Position, fromOffset, timestampMs) is { IsFound: true } found) return found;
+            if (!MayHoldRecord(scanner.Header, fromOffset, timestampMs)) continue;
+
+            var found = Choose(FirstAt, segment, scanner.Header, scanner.Position, fromOffset, timestampMs);
+            if (found.IsFound) return found;
         }
         return TimestampOffset.None;
     }
 
     private static TimestampOffset FindLatestIn(Segment segment, long fromOffset)
     {
-        if (segment.OffsetOfLargestTimestamp < fromOffset) return SearchLatestIn(segment, fromOffset);
+        if (segment.OffsetOfLargestTimestamp < fromOffset) return ScanForMaxTimestamp(segment, fromOffset);
         // This search can fail in two cases. The index has the batch's last offset, but the record may be earlier in the batch and below the log
         // start offset. Or the batch is indexed but not yet visible to readers.
-        var found = FindIn(segment, fromOffset, segment.LargestTimestamp, segment.OffsetOfLargestTimestamp);
-        return found.IsFound ? found : SearchLatestIn(segment, fromOffset);
+        var found = ScanForTimestamp(segment, fromOffset, segment.LargestTimestamp, segment.OffsetOfLargestTimestamp);
+        return found.IsFound ? found : ScanForMaxTimestamp(segment, fromOffset);
     }
 
     // Reads every batch header from the log start offset on, because the time index holds only timestamps that exceed all earlier ones.
     [SkipLocalsInit]
-    private static TimestampOffset SearchLatestIn(Segment segment, long fromOffset)
+    private static TimestampOffset ScanForMaxTimestamp(Segment segment, long fromOffset)
     {
         var end = segment.Size;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
         segment.TryFindStart(Math.Max(fromOffset, segment.BaseOffset), end, out var position, out _);
         var scanner = new BatchScanner(segment.File, Math.Min(position, end), end, buffer);
         var latest = TimestampOffset.None;
-        (RecordBatchHeader Header, int Position)? batch = null;
+        (RecordBatchHeader Header, int Position)? latestBatch = null;
         while (scanner.MoveNext())
         {
+            var header = scanner.Header;
+
             // Compaction leaves empty batches that keep their old timestamp.
-            if (scanner.Header.LastOffset < fromOffset || scanner.Header.RecordCount == 0) continue;
-            if (scanner.Header.MaxTimestamp <= (batch?.Header.MaxTimestamp ?? latest.TimestampMs)) continue;
-            // If the log starts inside a batch, the header's timestamp may belong to a record below the start, so read the records.
-            if (scanner.Header.BaseOffset >= fromOffset) batch = (scanner.Header, scanner.Position);
-            else latest = Choose(Latest, segment, scanner.Header, scanner.Position, fromOffset, scanner.Header.MaxTimestamp);
+            if (header.LastOffset < fromOffset || header.RecordCount == 0) continue;
+
+            var maxTimestampSoFar = latestBatch?.Header.MaxTimestamp ?? latest.TimestampMs;
+            if (header.MaxTimestamp <= maxTimestampSoFar) continue;
+
+            if (header.BaseOffset >= fromOffset)
+            {
+                latestBatch = (header, scanner.Position);
+            }
+            else
+            {
+                // The log starts inside this batch. The header's timestamp may belong to a record below the start, so
+                // read the records.
+                latest = Choose(Latest, segment, header, scanner.Position, fromOffset, header.MaxTimestamp);
+            }
         }
-        return batch is { } found ? Choose(FirstAt, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp) : latest;
+
+        if (latestBatch is not { } found)
+        {
+            return latest;
+        }
+
+        return Choose(FirstAt, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp);
     }
 
     private delegate TimestampOffset RecordChoice(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs);
 
     private static TimestampOffset Choose(
-        RecordChoice choice, Segment segment, in RecordBatchHeader header, int position, long fromOffset, long timestampMs)
+        RecordChoice findRecord, Segment segment, in RecordBatchHeader header, int position, long fromOffset, long timestampMs)
     {
         // All records of such a batch have the append time, so the batch need not be read.
-        if (header.TimestampType == TimestampType.LogAppendTime) return ChooseIn(choice, [], header, fromOffset, timestampMs);
+        if (header.TimestampType == TimestampType.LogAppendTime) return ChooseIn(findRecord, [], header, fromOffset, timestampMs);
         var bytes = BytePool.Rent(header.SizeInBytes);
         try
         {
             var batch = bytes.AsSpan(0, header.SizeInBytes);
-            return segment.File.Read(position, batch) == batch.Length
-                ? ChooseIn(choice, batch, header, fromOffset, timestampMs)
-                : TimestampOffset.None;
+            var bytesRead = segment.File.Read(position, batch);
+            if (bytesRead != batch.Length)
+            {
+                return TimestampOffset.None;
+            }
+
+            return ChooseIn(findRecord, batch, header, fromOffset, timestampMs);
         }
         finally
         {
@@ -146,17 +196,17 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         ChooseIn(FirstAt, batch, header, fromOffset, timestampMs);
 
     private static TimestampOffset ChooseIn(
-        RecordChoice choice, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
+        RecordChoice findRecord, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
     {
         if (header.TimestampType == TimestampType.LogAppendTime)
         {
             return new TimestampOffset(header.MaxTimestamp, Math.Max(fromOffset, header.BaseOffset), header.LeaderEpoch);
         }
         var records = batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return choice(records, header, fromOffset, timestampMs);
+        if (header.Codec == CompressionCodec.None) return findRecord(records, header, fromOffset, timestampMs);
         var bound = Compression.DecompressedBound(records.Length);
         if (!Compression.TryDecompress(header.Codec, records, bound, out var unpacked, out _)) return TimestampOffset.None;
-        using (unpacked) return choice(unpacked!.Span, header, fromOffset, timestampMs);
+        using (unpacked) return findRecord(unpacked!.Span, header, fromOffset, timestampMs);
     }
 
     private static TimestampOffset FirstAt(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs)

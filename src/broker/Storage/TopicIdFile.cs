@@ -35,8 +35,10 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
             if (!disk.FileExists(_path)) return;
             foreach (var line in Encoding.UTF8.GetString(disk.ReadAll(_path)).Split('\n'))
             {
-                if (line.Split(' ') is [var topic, var text, _] && Uuid.TryParse(text, out var id) && LineOf(topic, id) == line + '\n')
-                    _ids[topic] = id;
+                if (line.Split(' ') is not [var topic, var idText, _] || !Uuid.TryParse(idText, out var id)) continue;
+
+                var hasValidChecksum = LineOf(topic, id) == line + '\n';
+                if (hasValidChecksum) _ids[topic] = id;
             }
             foreach (var (partition, log) in logs)
             {
@@ -80,14 +82,20 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     }
 
     /// <summary>
-    /// An earlier version may have created a topic again. Its old line would make a stray of a log whose own file is damaged later.
+    /// An earlier version may have recreated a topic without updating this file. If a log of that topic later lost its
+    /// <c>partition.metadata</c>, it would get the old id, and be set aside as a stray.
     /// </summary>
     private void RemoveOutdated()
     {
         var isOutdated = false;
-        foreach (var topic in logs.Values.Where(log => log.TopicId is not null).GroupBy(log => log.TopicPartition.Topic))
+        var logsByTopic = logs.Values.Where(log => log.TopicId is not null).GroupBy(log => log.TopicPartition.Topic);
+        foreach (var topicLogs in logsByTopic)
         {
-            if (!topic.Any(log => Has((topic.Key, log.TopicId!.Value)))) isOutdated |= _ids.Remove(topic.Key);
+            var isIdInUse = topicLogs.Any(log => Has((topicLogs.Key, log.TopicId!.Value)));
+            if (!isIdInUse)
+            {
+                isOutdated |= _ids.Remove(topicLogs.Key);
+            }
         }
         if (isOutdated) Rewrite();
     }
@@ -126,11 +134,13 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
 
     private void Rewrite()
     {
-        var present = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic).ToList();
+        var topicsOnDisk = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic).ToList();
         // A folder that was just renamed for deletion must not return once its line is gone.
         disk.SyncFolder(directory);
-        foreach (var topic in _ids.Keys.Except(present).ToList()) _ids.Remove(topic);
-        disk.Replace(_path, Encoding.UTF8.GetBytes(string.Concat(_ids.Select(entry => LineOf(entry.Key, entry.Value)))), sync: true);
+        foreach (var topic in _ids.Keys.Except(topicsOnDisk).ToList()) _ids.Remove(topic);
+
+        var content = string.Concat(_ids.Select(entry => LineOf(entry.Key, entry.Value)));
+        disk.Replace(_path, Encoding.UTF8.GetBytes(content), sync: true);
         _lines = _ids.Count;
     }
 
@@ -141,13 +151,13 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
         {
             if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture)) continue;
             if (isFuture || partition.Topic != topic) continue;
-            var earlier = logs.GetValueOrDefault(partition);
+            var earlierLog = logs.GetValueOrDefault(partition);
             try
             {
                 PartitionMetadata.Sync(disk, folder);
                 disk.SyncFolder(folder);
             }
-            catch (IOException error) when (!error.IsShortage() && (earlier is null || earlier.IsClosed))
+            catch (IOException error) when (!error.IsShortage() && earlierLog is null or { IsClosed: true })
             {
                 // The log is being deleted, and its folder was renamed meanwhile. The next sync makes that durable.
             }

@@ -10,16 +10,25 @@ namespace Milena.Storage;
 /// <param name="LastStableOffset">The last stable offset when the marker was written: no other transaction was open below it.</param>
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
-/// <summary>The aborted transactions whose marker lies in one segment, in the order of the markers: int16 version 0 and four int64 each.</summary>
+/// <summary>The aborted transactions whose marker lies in one segment, in the order of the markers.</summary>
 /// <remarks>
-/// A segment without aborted transactions has no such file. A changed entry would show aborted records or hide committed ones, and the format has no
-/// checksum. So one for each entry stays in memory.
+/// An entry, big-endian:
+/// <code>
+/// byte  0   int16   version, 0
+/// byte  2   int64   producer id
+/// byte 10   int64   first offset
+/// byte 18   int64   last offset
+/// byte 26   int64   last stable offset
+/// </code>
+/// A segment without aborted transactions has no such file. A changed entry would show aborted records or hide
+/// committed ones, and the format has no checksum. So a checksum of each entry stays in memory.
 /// </remarks>
 internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 {
     public const int EntryBytes = 34;
     private const int LastOffsetAt = 18;
     private const int EntriesAtOnce = 64;
+    private const int MinChecksumCapacity = 8;
     private const short Version = 0;
     private readonly IndexFile _entries = new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
 
@@ -47,7 +56,8 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         get
         {
             var count = _entries.Count;
-            var checksum = Crc32C.Compute(MemoryMarshal.AsBytes(_checksums.AsSpan(0, Math.Min(count, _checksums.Length))));
+            var entryChecksums = _checksums.AsSpan(0, Math.Min(count, _checksums.Length));
+            var checksum = Crc32C.Compute(MemoryMarshal.AsBytes(entryChecksums));
             return _isDamaged ? ~checksum : checksum;
         }
     }
@@ -56,15 +66,15 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     public bool TryOpen()
     {
         if (!disk.FileExists(_entries.Path)) return true;
-        var isWhole = _entries.TryOpenSealed();
+        var hasWholeEntries = _entries.TryOpenSealed();
         _checksums = [.. _entries.Entries(Crc32C.Compute)];
-        long last = -1;
-        foreach (var (version, offset) in _entries.Entries(entry => (BinaryPrimitives.ReadInt16BigEndian(entry), Parse(entry).LastOffset)))
+        long previousOffset = -1;
+        foreach (var (version, offset) in _entries.Entries(ParseVersionAndLastOffset))
         {
-            if (version != Version || offset <= last) return false;
-            last = offset;
+            if (version != Version || offset <= previousOffset) return false;
+            previousOffset = offset;
         }
-        return isWhole;
+        return hasWholeEntries;
     }
 
     /// <summary>From now on <see cref="Find"/> fails.</summary>
@@ -86,7 +96,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         BinaryPrimitives.WriteInt64BigEndian(entry[26..], aborted.LastStableOffset);
         var count = _entries.Count;
         var checksums = _checksums;
-        if (count >= checksums.Length) Array.Resize(ref checksums, Math.Max(8, 2 * count));
+        if (count >= checksums.Length) Array.Resize(ref checksums, Math.Max(MinChecksumCapacity, 2 * count));
         checksums[count] = Crc32C.Compute(entry);
         _checksums = checksums;
         _entries.Append(entry);
@@ -101,28 +111,33 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         if (_entries.Count == 0) return true;
         Span<byte> entries = stackalloc byte[EntriesAtOnce * EntryBytes];
         // Begin with the last entry below the range: if that one is intact, damage elsewhere has not misled the search.
-        var first = Math.Max(0, _entries.Floor(fromOffset - 1, entries[..EntryBytes]));
-        for (int at = first, read; (read = _entries.Read(at, entries)) > 0; at += read)
+        var index = Math.Max(0, _entries.Floor(fromOffset - 1, entries[..EntryBytes]));
+        while (true)
         {
-            for (var i = 0; i < read; i++)
+            var entriesRead = _entries.Read(index, entries);
+            if (entriesRead <= 0) return true;
+
+            for (var i = 0; i < entriesRead; i++)
             {
                 var entry = entries.Slice(i * EntryBytes, EntryBytes);
-                if (!IsIntact(at + i, Crc32C.Compute(entry))) throw Damaged();
+                if (!IsIntact(index + i, Crc32C.Compute(entry))) throw Damaged();
                 var aborted = Parse(entry);
                 if (aborted.LastOffset < fromOffset) continue;
                 if (aborted.FirstOffset < toExclusive) found.Add(aborted);
                 // No transaction was open below this last stable offset, so those with later markers begin above the range.
                 if (aborted.LastStableOffset >= toExclusive) return false;
             }
+
+            index += entriesRead;
         }
-        return true;
     }
 
     /// <summary>Drops the transactions whose marker is at <paramref name="offset"/> or above.</summary>
     public void TruncateTo(long offset)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        _entries.Truncate(_entries.Floor(offset - 1, entry) + 1);
+        var lastKeptIndex = _entries.Floor(offset - 1, entry);
+        _entries.Truncate(lastKeptIndex + 1);
     }
 
     public void Clear()
@@ -148,9 +163,12 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         return Parse(entry);
     }
 
+    private static (short Version, long LastOffset) ParseVersionAndLastOffset(ReadOnlySpan<byte> entry) =>
+        (BinaryPrimitives.ReadInt16BigEndian(entry), Parse(entry).LastOffset);
+
     private static AbortedTransaction Parse(ReadOnlySpan<byte> entry) => new(
-        BinaryPrimitives.ReadInt64BigEndian(entry[2..]),
-        BinaryPrimitives.ReadInt64BigEndian(entry[10..]),
-        BinaryPrimitives.ReadInt64BigEndian(entry[LastOffsetAt..]),
-        BinaryPrimitives.ReadInt64BigEndian(entry[26..]));
+        ProducerId: BinaryPrimitives.ReadInt64BigEndian(entry[2..]),
+        FirstOffset: BinaryPrimitives.ReadInt64BigEndian(entry[10..]),
+        LastOffset: BinaryPrimitives.ReadInt64BigEndian(entry[LastOffsetAt..]),
+        LastStableOffset: BinaryPrimitives.ReadInt64BigEndian(entry[26..]));
 }

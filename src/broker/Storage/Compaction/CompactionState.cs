@@ -37,17 +37,17 @@ internal sealed class CompactionState(
         int truncations;
         // Read the count before any other state, and under the lock, so that no truncation is half done.
         lock (segments.Lock) truncations = segments.Truncations;
-        var all = segments.All;
+        var allSegments = segments.All;
         var now = folder.Environment.NowMs;
-        var from = Math.Max(CleanedOffset, offsets.Start);
+        var dirtyFrom = Math.Max(CleanedOffset, offsets.Start);
         var lastStable = offsets.LastStable(offsets.HighWatermark);
-        var until = all[^1].BaseOffset;
+        var dirtyUntil = allSegments[^1].BaseOffset;
         long cleanBytes = 0, dirtyBytes = 0, oldestMs = long.MaxValue;
-        for (var i = 0; i < all.Length - 1; i++)
+        for (var i = 0; i < allSegments.Length - 1; i++)
         {
-            var segment = all[i];
-            var endOffset = all[i + 1].BaseOffset;
-            if (endOffset <= from)
+            var segment = allSegments[i];
+            var endOffset = allSegments[i + 1].BaseOffset;
+            if (endOffset <= dirtyFrom)
             {
                 cleanBytes += segment.Size;
                 continue;
@@ -55,14 +55,17 @@ internal sealed class CompactionState(
             var isTooNew = settings.MinCompactionLagMs > 0 && segment.RetentionTimestamp(segment.CreatedMs) > now - settings.MinCompactionLagMs;
             if (endOffset > lastStable || isTooNew)
             {
-                until = segment.BaseOffset;
+                dirtyUntil = segment.BaseOffset;
                 break;
             }
             dirtyBytes += segment.Size;
             if (settings.MaxCompactionLagMs < long.MaxValue) oldestMs = Math.Min(oldestMs, FirstTimestampOf(segment));
         }
-        if (dirtyBytes == 0 || until <= from) return null;
-        return new Cleanable(from, until, cleanBytes, dirtyBytes, IsOverdue: oldestMs < now - settings.MaxCompactionLagMs, truncations);
+
+        if (dirtyBytes == 0 || dirtyUntil <= dirtyFrom) return null;
+
+        var isOverdue = oldestMs < now - settings.MaxCompactionLagMs;
+        return new Cleanable(dirtyFrom, dirtyUntil, cleanBytes, dirtyBytes, isOverdue, truncations);
     }
 
     public LastBatches LastBatchesOfProducers()

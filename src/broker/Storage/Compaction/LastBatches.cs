@@ -12,7 +12,14 @@ internal sealed class LastBatches(IReadOnlyDictionary<long, LastBatch> producers
     public bool Contains(in RecordBatchHeader header)
     {
         if (!header.HasProducerId || !producers.TryGetValue(header.ProducerId, out var last)) return false;
-        return last.LastDataOffset is { } offset ? offset == header.LastOffset : header.IsControl && header.ProducerEpoch == last.Epoch;
+
+        if (last.LastDataOffset is { } lastDataOffset)
+        {
+            return lastDataOffset == header.LastOffset;
+        }
+
+        // The producer has no data batch in its epoch, so only its markers preserve that epoch.
+        return header.IsControl && header.ProducerEpoch == last.Epoch;
     }
 }
 

@@ -37,6 +37,8 @@ public sealed class LogCleaner(
         lock (_lock)
         {
             if (_stopping.IsCancellationRequested) return;
+
+            // Create the throttle before the threads start, so that all of them share it.
             _ = Throttle;
             _threads = _threads.RemoveAll(thread => thread.IsCompleted);
             for (var number = _threads.Length; number < Wanted(settings()); number++)
@@ -52,9 +54,9 @@ public sealed class LogCleaner(
     /// <returns>False if no log needs a pass.</returns>
     public bool CleanNext()
     {
-        while (Choose() is var (directory, log, cleanable))
+        while (Choose() is { } candidate)
         {
-            if (TryClean(directory, log, cleanable)) return true;
+            if (TryClean(candidate.Directory, candidate.Log, candidate.Cleanable)) return true;
         }
         return false;
     }
@@ -106,14 +108,25 @@ public sealed class LogCleaner(
 
     private static int Wanted(CleanerSettings settings) => settings.Enable ? settings.Threads : 0;
 
-    private void Run(int number)
+    private void Run(int threadIndex)
     {
         // .NET thread priorities have no effect on Linux. If the system rejects this call, the cleaner competes with client threads.
-        if (OperatingSystem.IsLinux()) _ = LibC.SetPriority(0, 0, Niceness);
-        while (!_stopping.IsCancellationRequested && settings() is var current && number < Wanted(current))
+        if (OperatingSystem.IsLinux()) _ = LibC.SetPriority(which: 0, who: 0, Niceness);
+
+        while (!_stopping.IsCancellationRequested)
         {
+            var currentSettings = settings();
+            if (threadIndex >= Wanted(currentSettings))
+            {
+                return;
+            }
+
             DeleteFilesDue();
-            if (!CleanNext()) _stopping.Token.WaitHandle.WaitOne(current.Backoff);
+            var hasCleaned = CleanNext();
+            if (!hasCleaned)
+            {
+                _stopping.Token.WaitHandle.WaitOne(currentSettings.Backoff);
+            }
         }
     }
 
@@ -127,39 +140,54 @@ public sealed class LogCleaner(
     {
         lock (_lock)
         {
-            (LogDirectory, Log, Cleanable)? chosen = null;
-            var best = (IsOverdue: false, DirtyRatio: 0.0);
+            (LogDirectory Directory, Log Log, Cleanable Cleanable)? chosen = null;
+            var highestPriority = (IsOverdue: false, DirtyRatio: 0.0);
             // Skip logs that are being moved to another directory: the copy may hold old records whose tombstones are not copied yet, and compaction
             // could remove these tombstones.
-            var moving = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
+            var movingPartitions = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
                 _damaged.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.Repairs != damaged.Repairs);
                 foreach (var log in directory.Logs.Values)
                 {
-                    if (moving.Contains(log.TopicPartition) || _busy.Contains(log) || _damaged.Contains((log, log.Repairs))
-                        || _deferred.Contains(log) || log.Compaction.FindCleanable() is not { } cleanable)
-                        continue;
-                    var need = (cleanable.IsOverdue, cleanable.DirtyRatio);
+                    if (movingPartitions.Contains(log.TopicPartition) || IsExcludedFromCleaning(log)) continue;
+                    if (log.Compaction.FindCleanable() is not { } cleanable) continue;
                     if (!cleanable.IsOverdue && cleanable.DirtyRatio <= log.Settings.MinCleanableDirtyRatio) continue;
-                    if (chosen is not null && need.CompareTo(best) <= 0) continue;
-                    chosen = (directory, log, cleanable);
-                    best = need;
+
+                    // Overdue logs come first, and the dirty ratio decides among equals.
+                    var priority = (cleanable.IsOverdue, cleanable.DirtyRatio);
+                    if (chosen is null || priority.CompareTo(highestPriority) > 0)
+                    {
+                        chosen = (directory, log, cleanable);
+                        highestPriority = priority;
+                    }
                 }
             }
-            if (chosen is { } found) _busy.Add(found.Item2);
-            else _deferred.Clear();
+
+            if (chosen is null)
+            {
+                _deferred.Clear();
+                return null;
+            }
+
+            _busy.Add(chosen.Value.Log);
             return chosen;
         }
     }
 
+    private bool IsExcludedFromCleaning(Log log) =>
+        _busy.Contains(log) || _damaged.Contains((log, log.Repairs)) || _deferred.Contains(log);
+
     private void Clean(LogDirectory directory, Log log, in Cleanable cleanable)
     {
-        var started = clock.GetTimestamp();
-        using var cleaning = new CompactionPass(log, cleanable, settings(), Throttle, copiedOffset?.Invoke(log) ?? long.MaxValue);
-        if (cleaning.Run() is not { } report) return;
+        var startTimestamp = clock.GetTimestamp();
+        using var pass = new CompactionPass(
+            log, cleanable, settings(), Throttle, copiedOffset?.Invoke(log) ?? long.MaxValue);
+        if (pass.Run() is not { } report) return;
+
         directory.KeepCleaned();
+        var elapsedMs = (long)clock.GetElapsedTime(startTimestamp).TotalMilliseconds;
         StorageEvents.Cleaned(
-            logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, (long)clock.GetElapsedTime(started).TotalMilliseconds);
+            logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, elapsedMs);
     }
 }

@@ -22,8 +22,11 @@ internal sealed unsafe class OffsetMap : IDisposable
     /// <param name="maxKeys">An upper bound on the number of keys. The map is made no larger than they need.</param>
     public OffsetMap(long memoryBytes, double loadFactor, long maxKeys, long seed)
     {
+        var maxSlots = memoryBytes / EntryBytes;
+        var neededSlots = (long)(maxKeys / loadFactor) + 2;
+        _slots = Math.Max(2, Math.Min(maxSlots, neededSlots));
+
         // One slot always stays empty, so that every search ends.
-        _slots = Math.Max(2, Math.Min(memoryBytes / EntryBytes, (long)(maxKeys / loadFactor) + 2));
         _capacity = Math.Clamp((long)(_slots * loadFactor), 1, _slots - 1);
         _seed = seed;
         _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
@@ -40,12 +43,12 @@ internal sealed unsafe class OffsetMap : IDisposable
     /// <returns>False when the map is full and the key is not in it.</returns>
     public bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
-        var entry = Find(key, out var first, out var second);
+        var entry = Find(key, out var hashHigh, out var hashLow);
         if (entry->OffsetPlusOne == 0)
         {
             if (Count == _capacity) return false;
-            entry->First = first;
-            entry->Second = second;
+            entry->HashHigh = hashHigh;
+            entry->HashLow = hashLow;
             Count++;
         }
         entry->OffsetPlusOne = offset + 1;
@@ -62,25 +65,38 @@ internal sealed unsafe class OffsetMap : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    private Entry* Find(ReadOnlySpan<byte> key, out ulong first, out ulong second)
+    /// <summary>Finds the key's entry by linear probing, or else the empty slot where it belongs.</summary>
+    private Entry* Find(ReadOnlySpan<byte> key, out ulong hashHigh, out ulong hashLow)
     {
         ObjectDisposedException.ThrowIf(_entries is null, this);
         var hash = XxHash128.HashToUInt128(key, _seed);
-        first = (ulong)(hash >> 64);
-        second = (ulong)hash;
-        var slot = (long)Math.BigMul(first, (ulong)_slots, out _);
-        while (_entries[slot] is { OffsetPlusOne: > 0 } taken && (taken.First != first || taken.Second != second))
+        hashHigh = (ulong)(hash >> 64);
+        hashLow = (ulong)hash;
+
+        // The high half of the product maps the hash to a slot without a division.
+        var slot = (long)Math.BigMul(hashHigh, (ulong)_slots, out _);
+        while (_entries[slot].OffsetPlusOne > 0)
         {
-            if (++slot == _slots) slot = 0;
+            if (_entries[slot].HashHigh == hashHigh && _entries[slot].HashLow == hashLow)
+            {
+                break;
+            }
+
+            slot++;
+            if (slot == _slots)
+            {
+                slot = 0;
+            }
         }
+
         return _entries + slot;
     }
 
     // An entry of all zeros is an empty slot.
     private struct Entry
     {
-        public ulong First;
-        public ulong Second;
+        public ulong HashHigh;
+        public ulong HashLow;
         public long OffsetPlusOne;
     }
 }

@@ -40,8 +40,8 @@ internal static class BusyFiles
             catch (Exception error) when (error.IsDiskError())
             {
                 // A folder in a file's place denies access too, and does not go away.
-                var isWrongKind = !isFolder && Directory.Exists(path);
-                if (isWrongKind || !IsInUse(path, error)) throw;
+                var isUnexpectedFolder = !isFolder && Directory.Exists(path);
+                if (isUnexpectedFolder || !IsInUse(path, error)) throw;
                 if (attempt == PausesMs.Length)
                 {
                     throw new IOException($"'{path}' seems to be open in another program: {error.Message}", Shortages.SharingViolation);

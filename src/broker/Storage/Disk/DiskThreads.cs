@@ -103,7 +103,12 @@ public sealed class DiskThreads(string name, int max)
             while (_due.Count == 0)
             {
                 _idle++;
-                var pulsed = !_isStopping && Monitor.Wait(_gate, IdleTimeout);
+                var pulsed = false;
+                if (!_isStopping)
+                {
+                    pulsed = Monitor.Wait(_gate, IdleTimeout);
+                }
+
                 _idle--;
                 if (!pulsed && _due.Count == 0)
                 {

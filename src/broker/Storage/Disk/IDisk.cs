@@ -104,7 +104,7 @@ public static class DiskExtensions
     /// <summary>Whether a failing disk throws this exception. Only these exceptions take a log directory offline.</summary>
     public static bool IsDiskError(this Exception exception) => exception is IOException or UnauthorizedAccessException;
 
-    /// <summary>Also a lack of memory can stop a change of files halfway.</summary>
+    /// <summary>Includes shortages, because a lack of memory can also stop a change of files halfway.</summary>
     public static bool IsDiskErrorOrShortage(this Exception exception) => exception.IsDiskError() || exception.IsShortage();
 
     /// <summary>Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a folder.</summary>

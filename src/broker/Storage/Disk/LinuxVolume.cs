@@ -36,7 +36,8 @@ internal sealed partial class LinuxVolume(SafeFileHandle folder) : IDiskVolume
         try
         {
             // Network and FUSE file systems may ignore the call. The three ext formats have one type number.
-            return new DriveInfo(path).DriveFormat is "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" && !MayReachOtherVolumes(path);
+            var supportsVolumeSync = new DriveInfo(path).DriveFormat is "ext2" or "ext3" or "ext4" or "xfs" or "btrfs";
+            return supportsVolumeSync && !MayReachOtherVolumes(path);
         }
         catch (Exception error) when (error.IsDiskError())
         {

@@ -45,8 +45,12 @@ public sealed class OpenFiles(int max)
         {
             if (_queued.Add(file)) _files.Enqueue(file);
             if (_files.Count >= _sweepCount) RemoveClosed();
-            while (_files.Count > max && TryRemoveOne(out _))
+            while (_files.Count > max)
             {
+                if (!TryRemoveOne(out _))
+                {
+                    break;
+                }
             }
         }
 
@@ -57,7 +61,7 @@ public sealed class OpenFiles(int max)
     // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs constant time per file.
     private void RemoveClosed()
     {
-        for (var left = _files.Count; left > 0; left--)
+        for (var remaining = _files.Count; remaining > 0; remaining--)
         {
             var file = _files.Dequeue();
             if (file.IsClosed) _queued.Remove(file);
@@ -69,7 +73,7 @@ public sealed class OpenFiles(int max)
     private bool TryRemoveOne(out bool wasOpen)
     {
         // A file that was used since the last check gets a second chance, so each file may be checked twice.
-        for (var left = 2 * _files.Count; left > 0; left--)
+        for (var remainingChecks = 2 * _files.Count; remainingChecks > 0; remainingChecks--)
         {
             var file = _files.Dequeue();
             wasOpen = !file.IsClosed;

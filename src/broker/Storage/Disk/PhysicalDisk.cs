@@ -8,10 +8,13 @@ namespace Milena.Storage;
 /// <summary>The machine's own disk.</summary>
 public sealed class PhysicalDisk : IDisk
 {
+    private const int WindowsSharingViolation = unchecked((int)0x80070020); // ERROR_SHARING_VIOLATION
+    private const int LinuxTryAgain = 11; // EAGAIN
+    private const int MacOSTryAgain = 35; // EAGAIN
+
     public static PhysicalDisk Instance { get; } = new();
 
-    // ERROR_SHARING_VIOLATION, and EAGAIN of Linux and macOS.
-    private static int HeldByAnother { get; } = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
+    private static int HeldByAnother { get; } = GetLockConflictErrorCode();
 
     // Half for the logs; the other half is for connections and for what is open only for a moment.
     public OpenFiles OpenFiles { get; private init; } = new(max: FileDescriptors.Limit / 2);
@@ -28,7 +31,11 @@ public sealed class PhysicalDisk : IDisk
 
     public bool FolderExists(string path) => Directory.Exists(path);
 
-    public long FileLength(string path) => new FileInfo(path) is { Exists: true } file ? file.Length : 0;
+    public long FileLength(string path)
+    {
+        var file = new FileInfo(path);
+        return file.Exists ? file.Length : 0;
+    }
 
     public void CreateFolder(string path)
     {
@@ -88,6 +95,16 @@ public sealed class PhysicalDisk : IDisk
         }
     }
 
+    private static int GetLockConflictErrorCode()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return WindowsSharingViolation;
+        }
+
+        return OperatingSystem.IsLinux() ? LinuxTryAgain : MacOSTryAgain;
+    }
+
     private static SafeFileHandle OpenThroughRuntime(string path, FileOpenMode opening)
     {
         var mode = opening == FileOpenMode.ReadWrite ? FileMode.OpenOrCreate : FileMode.Open;
@@ -118,7 +135,17 @@ public sealed class PhysicalDisk : IDisk
     // have one kind of lock for both runtimes.
     private static bool TryLockForJava(SafeFileHandle file)
     {
-        if (!OperatingSystem.IsLinux() || LibC.Lock(file, LibC.LockOpenFile, new LibC.FileLock { Type = LibC.WriteLock }) == 0) return true;
+        if (!OperatingSystem.IsLinux())
+        {
+            return true;
+        }
+
+        var result = LibC.Lock(file, LibC.LockOpenFile, new LibC.FileLock { Type = LibC.WriteLock });
+        if (result == 0)
+        {
+            return true;
+        }
+
         // Ignore other errors, because some systems have no such lock. .NET ignores a missing flock in the same way.
         return Marshal.GetLastPInvokeError() != HeldByAnother;
     }
@@ -179,8 +206,8 @@ public sealed class PhysicalDisk : IDisk
         {
             if (EventLoop.OfThread is not null)
             {
-                var cached = CachedFile.Read(handle, position, destination, out var needsDisk);
-                if (cached > 0) return cached;
+                var cachedBytes = CachedFile.Read(handle, position, destination, out var needsDisk);
+                if (cachedBytes > 0) return cachedBytes;
                 if (needsDisk) EventLoop.HandOff();
             }
             return RandomAccess.Read(handle, destination, position);

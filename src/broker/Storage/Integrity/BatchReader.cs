@@ -38,7 +38,8 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     {
         get
         {
-            if (Load(Position, _header.SizeInBytes, readBytes) is not { IsEmpty: false } bytes)
+            var bytes = Load(Position, _header.SizeInBytes, readBytes);
+            if (bytes.IsEmpty)
             {
                 throw new IOException($"'{bounds.Segment.Path}' became shorter while it was read.");
             }
@@ -68,20 +69,22 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     public string FaultWithPlace => $"{Fault} at position {Next} of {Path.GetFileName(bounds.Segment.Path)}";
 
-    /// <summary>Moves close to the batch that holds an offset, without reading the records before it where their headers fit together.</summary>
+    /// <summary>
+    /// Moves close to the batch that holds an offset. Earlier batches are skipped by their headers alone, as long as
+    /// their offsets are contiguous.
+    /// </summary>
     /// <returns>False if the segment's index is wrong.</returns>
     public bool Seek(long offset)
     {
-        var isIndexRight = bounds.Segment.TryFindStart(offset, bounds.Size, out var position, out var baseOffset);
+        var isIndexValid = bounds.Segment.TryFindStart(offset, bounds.Size, out var position, out var baseOffset);
         Next = position;
         NextOffset = baseOffset;
-        while (TryPeek(out var header) && header.LastOffset < offset && header.BaseOffset == NextOffset
-            && TryReadHeader(Next + header.SizeInBytes, out var following) && following.BaseOffset == header.NextOffset)
+        while (TryPeek(out var header) && header.LastOffset < offset && IsContiguousWithNeighbours(header))
         {
             Next += header.SizeInBytes;
             NextOffset = header.NextOffset;
         }
-        return isIndexRight;
+        return isIndexValid;
     }
 
     /// <summary>Moves to the position at which an earlier read has ended, if a batch with that base offset is there.</summary>
@@ -103,7 +106,12 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         if (Fault is not null || NextOffset >= bounds.EndOffset) return false;
         if (Next >= bounds.Size)
         {
-            if (!bounds.MayEndEarly && bounds.EndOffset - NextOffset < MinGapBetweenSegments) Fault = "a gap before the next segment";
+            var isGapAllowed = bounds.MayEndEarly || bounds.EndOffset - NextOffset >= MinGapBetweenSegments;
+            if (!isGapAllowed)
+            {
+                Fault = "a gap before the next segment";
+            }
+
             return false;
         }
         Fault = FaultAt(Next, out _header);
@@ -118,11 +126,18 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// <summary>Continues after a fault, at the next intact batch or at the segment's end.</summary>
     public DamagedRange SkipDamage()
     {
-        var found = FindIntactBatch(out var position, out var header);
-        var damage = new DamagedRange(NextOffset, found ? header.BaseOffset : bounds.EndOffset, FaultWithPlace)
+        var resumeOffset = bounds.EndOffset;
+        var resumePosition = bounds.Size;
+        if (FindIntactBatch(out var position, out var header))
+        {
+            resumeOffset = header.BaseOffset;
+            resumePosition = position;
+        }
+
+        var damage = new DamagedRange(NextOffset, resumeOffset, FaultWithPlace)
         {
             Position = Next,
-            ResumePosition = found ? position : bounds.Size,
+            ResumePosition = resumePosition,
         };
         Fault = null;
         Next = damage.ResumePosition;
@@ -143,29 +158,57 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     private bool IsBuffered(int position, int bytes) => position >= _bufferedFrom && position - _bufferedFrom <= _buffered - bytes;
 
+    /// <param name="header">The header of the batch at <see cref="Next"/>.</param>
+    private bool IsContiguousWithNeighbours(in RecordBatchHeader header) =>
+        header.BaseOffset == NextOffset
+        && TryReadHeader(Next + header.SizeInBytes, out var following)
+        && following.BaseOffset == header.NextOffset;
+
     private bool FindIntactBatch(out int position, out RecordBatchHeader header)
     {
-        // Try the place that the damaged batch's length names first: its records may hold bytes that look like a batch.
+        // First trust the damaged batch's length, because its records may hold bytes that look like a batch.
         if (TryPeek(out var damaged))
         {
             position = Next + damaged.SizeInBytes;
             if (FaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset) return true;
         }
+
+        // Then try every position at which a header would have the current magic byte.
         for (position = Next + 1; !Load(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
         {
-            var magics = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._buffered];
-            var distance = magics.IndexOf(RecordBatchHeader.CurrentMagic);
-            position += distance < 0 ? magics.Length - 1 : distance;
-            if (distance >= 0 && FaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
+            var candidates = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._buffered];
+            var distance = candidates.IndexOf(RecordBatchHeader.CurrentMagic);
+            if (distance < 0)
+            {
+                position += candidates.Length - 1;
+                continue;
+            }
+
+            position += distance;
+            if (FaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
         }
         header = default;
         return false;
     }
 
     /// <summary>A record's value may be an intact batch. The rest of the record then follows it, not a header or preallocated space.</summary>
-    private bool MayBeRecordValue(int position, in RecordBatchHeader header) => header.BaseOffset == NextOffset
-        || (position + header.SizeInBytes is var end && end < bounds.Size && !TryReadHeader(end, out _)
-            && Load(end, RecordBatchHeader.Size, readBytes) is var rest && (rest.IsEmpty || rest.ContainsAnyExcept((byte)0)));
+    private bool MayBeRecordValue(int position, in RecordBatchHeader header)
+    {
+        if (header.BaseOffset == NextOffset)
+        {
+            return true;
+        }
+
+        var end = position + header.SizeInBytes;
+        if (end >= bounds.Size || TryReadHeader(end, out _))
+        {
+            return false;
+        }
+
+        var followingBytes = Load(end, RecordBatchHeader.Size, readBytes);
+        var isPreallocatedSpace = !followingBytes.IsEmpty && !followingBytes.ContainsAnyExcept((byte)0);
+        return !isPreallocatedSpace;
+    }
 
     private string? FaultAt(int position, out RecordBatchHeader header)
     {
@@ -182,28 +225,55 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         return RecordBatchHeader.ComputeCrc(batch) == header.Crc ? null : "a batch with a wrong CRC";
     }
 
-    /// <summary>A raised offset or epoch fits the batch before. It shows in the batch after, which would fit without this one.</summary>
+    /// <summary>
+    /// An offset or epoch that damage has raised is still consistent with the previous batch. It shows only in the
+    /// following batch, which would be valid without this one.
+    /// </summary>
     private string? FaultByFollowing(int end, in RecordBatchHeader header)
     {
         var isAfterGap = header.BaseOffset > NextOffset;
         var beginsEpoch = epochs is null && header.LeaderEpoch > Epoch;
         var isLong = header.SizeInBytes > MaxTrustedBytes;
-        if (!(isAfterGap || beginsEpoch || isLong)) return null;
-        if (end == bounds.Size) return beginsEpoch ? FaultOfRaisedEpoch(header, FollowingEpoch) : null;
-        if (!TryReadHeader(end, out var following)) return isLong && header.NextOffset < bounds.EndOffset ? "a batch with a wrong length" : null;
-        if (isAfterGap && following.BaseOffset < header.NextOffset && following.BaseOffset > NextOffset + header.LastOffsetDelta)
+        if (!isAfterGap && !beginsEpoch && !isLong) return null;
+
+        if (end == bounds.Size)
+        {
+            return beginsEpoch ? FaultOfRaisedEpoch(header, FollowingEpoch) : null;
+        }
+
+        if (!TryReadHeader(end, out var following))
+        {
+            var hasWrongLength = isLong && header.NextOffset < bounds.EndOffset;
+            return hasWrongLength ? "a batch with a wrong length" : null;
+        }
+
+        var overlapsFollowing = following.BaseOffset < header.NextOffset;
+        var wouldFitWithoutGap = following.BaseOffset > NextOffset + header.LastOffsetDelta;
+        if (isAfterGap && overlapsFollowing && wouldFitWithoutGap)
+        {
             return $"a batch with the offset {header.BaseOffset}";
+        }
+
         return beginsEpoch ? FaultOfRaisedEpoch(header, following.LeaderEpoch) : null;
     }
 
-    private string? FaultOfRaisedEpoch(in RecordBatchHeader header, int? following) =>
-        following < header.LeaderEpoch && following >= Math.Max(Epoch, 0)
-            ? $"a batch of leader epoch {header.LeaderEpoch} before one of epoch {following}"
-            : null;
+    private string? FaultOfRaisedEpoch(in RecordBatchHeader header, int? followingEpoch)
+    {
+        if (followingEpoch is { } epoch && epoch < header.LeaderEpoch && epoch >= Math.Max(Epoch, 0))
+        {
+            return $"a batch of leader epoch {header.LeaderEpoch} before one of epoch {epoch}";
+        }
 
-    private bool TryReadHeader(int position, out RecordBatchHeader header) =>
-        RecordBatchHeader.TryRead(Load(position, RecordBatchHeader.Size, BatchScanner.BufferBytes), out header) == ErrorCode.None
-        && header.LastOffsetDelta >= 0 && header.SizeInBytes <= bounds.Size - position;
+        return null;
+    }
+
+    private bool TryReadHeader(int position, out RecordBatchHeader header)
+    {
+        var bytes = Load(position, RecordBatchHeader.Size, BatchScanner.BufferBytes);
+        return RecordBatchHeader.TryRead(bytes, out header) == ErrorCode.None
+            && header.LastOffsetDelta >= 0
+            && header.SizeInBytes <= bounds.Size - position;
+    }
 
     /// <returns>Empty if the segment or its file ends earlier.</returns>
     private Span<byte> Load(int position, int bytes, int readAhead)
@@ -211,15 +281,21 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         if (bytes > bounds.Size - position) return [];
         if (!IsBuffered(position, bytes))
         {
-            var wanted = Math.Min(Math.Max(bytes, readAhead), bounds.Size - position);
-            _buffer ??= new PooledBytes(wanted);
+            var bytesToRead = Math.Min(Math.Max(bytes, readAhead), bounds.Size - position);
+            _buffer ??= new PooledBytes(bytesToRead);
             _buffer.Clear();
-            _buffer.Free(wanted);
-            _buffer.Advance(wanted);
-            throttle?.Take(wanted);
+            _buffer.Free(bytesToRead);
+            _buffer.Advance(bytesToRead);
+            throttle?.Take(bytesToRead);
             _bufferedFrom = position;
             _buffered = bounds.Segment.ReadIfPresent(position, _buffer.Span);
         }
-        return IsBuffered(position, bytes) ? _buffer!.Span.Slice(position - _bufferedFrom, bytes) : [];
+
+        if (!IsBuffered(position, bytes))
+        {
+            return [];
+        }
+
+        return _buffer!.Span.Slice(position - _bufferedFrom, bytes);
     }
 }

@@ -15,13 +15,18 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     /// <summary>Marks the segment as suspect, unless the reader has stopped at damage that is known.</summary>
     public void SuspectIfNew(Segment segment, BatchReader reader)
     {
-        if (!segment.Damage.Any(known => known.Position <= reader.Next && reader.Next <= known.ResumePosition)) Suspect(segment);
+        var isKnownDamage = segment.Damage.Any(
+            range => range.Position <= reader.Next && reader.Next <= range.ResumePosition);
+        if (!isKnownDamage)
+        {
+            Suspect(segment);
+        }
     }
 
     public void CheckSuspects(CancellationToken cancellationToken)
     {
-        var unlimited = new CleanerThrottle(folder.Environment.Clock, () => double.MaxValue, cancellationToken);
-        foreach (var segment in segments.All.Where(segment => segment.IsSuspect)) Check(segment, unlimited);
+        var unlimitedThrottle = new CleanerThrottle(folder.Environment.Clock, () => double.MaxValue, cancellationToken);
+        foreach (var segment in segments.All.Where(segment => segment.IsSuspect)) Check(segment, unlimitedThrottle);
     }
 
     /// <summary>Checks all segments. A disk error fails the log, and is not thrown.</summary>
@@ -32,9 +37,9 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
             foreach (var segment in segments.All)
             {
                 var wasClosed = segment.File.IsClosed;
-                var size = segment.Size;
+                var sizeBeforeCheck = segment.Size;
                 var isDamaged = Check(segment, throttle);
-                if (wasClosed && segment.Size == size) segment.File.TryClose();
+                if (wasClosed && segment.Size == sizeBeforeCheck) segment.File.TryClose();
                 if (isDamaged) folder.Environment.Errors.DamageFound(reported);
             }
         }
@@ -60,9 +65,19 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
         try
         {
             var check = SegmentCheck.Run(bounds, isSealed, epochs, throttle);
-            // Leave the page cache to consumers. It also makes the next check read the disk.
-            var all = segments.All;
-            if (isSealed && check is { Damage: [], IndexFault: null } && segment != all[^Math.Min(2, all.Length)]) segment.Evict(0, bounds.Size);
+
+            // Leave the page cache to consumers. Eviction also makes the next check read the disk.
+            var allSegments = segments.All;
+            var isIntact = check is { Damage: [], IndexFault: null };
+            if (isSealed && isIntact)
+            {
+                var newestSealed = allSegments[^Math.Min(2, allSegments.Length)];
+                if (segment != newestSealed)
+                {
+                    segment.Evict(0, bounds.Size);
+                }
+            }
+
             return Record(segment, check, truncations);
         }
         finally
@@ -78,7 +93,8 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
         {
             if (folder.IsClosed || truncations != segments.Truncations || segment.IsMarkedForDeletion) return false;
             var logger = folder.Environment.Logger;
-            foreach (var range in check.Damage.Where(range => !segment.Damage.Any(known => known.From == range.From)))
+            var newDamage = check.Damage.Where(range => !segment.Damage.Any(known => known.From == range.From));
+            foreach (var range in newDamage)
             {
                 StorageEvents.Damaged(logger, folder.TopicPartition, range.From, range.To - 1, range.Reason);
             }

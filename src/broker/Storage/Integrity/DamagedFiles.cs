@@ -12,10 +12,19 @@ internal static class DamagedFiles
     {
         using var copy = disk.Open(FreePath(disk, segment.Folder, offset), FileOpenMode.ReadWrite);
         var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
-        for (int at = position, read; at < segment.Size && (read = segment.File.Read(at, chunk)) > 0; at += read)
+        var readPosition = position;
+        while (readPosition < segment.Size)
         {
-            copy.Write(at - position, chunk.AsSpan(0, read));
+            var bytesRead = segment.File.Read(readPosition, chunk);
+            if (bytesRead <= 0)
+            {
+                break;
+            }
+
+            copy.Write(readPosition - position, chunk.AsSpan(0, bytesRead));
+            readPosition += bytesRead;
         }
+
         copy.Sync();
     }
 
@@ -27,7 +36,7 @@ internal static class DamagedFiles
     {
         foreach (var path in disk.Files(folder))
         {
-            if (LogFiles.TryParse(path, Suffix, out var at) && at < offset) disk.DeleteFile(path);
+            if (LogFiles.TryParse(path, Suffix, out var fileOffset) && fileOffset < offset) disk.DeleteFile(path);
         }
     }
 

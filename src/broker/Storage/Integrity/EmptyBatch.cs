@@ -9,9 +9,20 @@ internal static class EmptyBatch
     {
         const int none = RecordBatchHeader.None;
         var batch = new byte[RecordBatchHeader.Size];
-        new RecordBatchHeader(
-            baseOffset, RecordBatchHeader.MinBatchLength, leaderEpoch, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1, BaseTimestamp: none,
-            MaxTimestamp: none, ProducerId: none, ProducerEpoch: none, BaseSequence: none, RecordCount: 0).Write(batch);
+        var header = new RecordBatchHeader(
+            baseOffset,
+            RecordBatchHeader.MinBatchLength,
+            leaderEpoch,
+            Crc: 0,
+            Attributes: 0,
+            LastOffsetDelta: offsets - 1,
+            BaseTimestamp: none,
+            MaxTimestamp: none,
+            ProducerId: none,
+            ProducerEpoch: none,
+            BaseSequence: none,
+            RecordCount: 0);
+        header.Write(batch);
         RecordBatchHeader.SetCrc(batch);
         return batch;
     }

@@ -27,7 +27,7 @@ internal sealed class LogCompleteness(
         if (expectedEndOffset <= offsets.End) return;
         try
         {
-            // The stored end would be missed again after the next crash.
+            // Otherwise the summary would still expect the old end offset, and report a loss after the next crash.
             folder.GuardWrite(() => WriteSummary());
         }
         catch (LogIOException)
@@ -43,13 +43,30 @@ internal sealed class LogCompleteness(
         lock (folder.CloseLock)
         {
             if (folder.IsClosed) return;
-            var summaries = segments.All.SkipLast(withActive ? 0 : 1).Select(SegmentSummary.Of);
+
+            var omittedSegments = withActive ? 0 : 1;
+            var summaries = segments.All.SkipLast(omittedSegments).Select(SegmentSummary.Of);
             var summary = new LogSummary(segments.GapsBelow, epochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. summaries]);
-            // A node with thousands of small logs stops quickly only if their summaries need no sync. The others must survive a power cut.
-            var isNeeded = segments.All.Length > 1 || summary.Segments.Any(segment => segment.TransactionsChecksum != 0)
-                || ExpectedEndOffset > offsets.End || (withActive && MayBeIncomplete);
-            if (isNeeded) folder.SyncIfNew();
-            summary.Write(folder.Disk, folder.FullPath, sync: isNeeded);
+            var needsSync = MustSurvivePowerCut(summary, withActive);
+            if (needsSync) folder.SyncIfNew();
+            summary.Write(folder.Disk, folder.FullPath, sync: needsSync);
         }
+    }
+
+    // A node with thousands of small logs stops quickly only if their summaries need no sync.
+    private bool MustSurvivePowerCut(LogSummary summary, bool withActive)
+    {
+        var hasSealedSegments = segments.All.Length > 1;
+        if (hasSealedSegments || summary.Segments.Any(segment => segment.TransactionsChecksum != 0))
+        {
+            return true;
+        }
+
+        if (ExpectedEndOffset > offsets.End)
+        {
+            return true;
+        }
+
+        return withActive && MayBeIncomplete;
     }
 }

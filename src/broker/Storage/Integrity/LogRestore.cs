@@ -68,41 +68,56 @@ public sealed class LogRestore : IDisposable
     /// <returns>False if the bytes hold nothing that continues this log.</returns>
     public bool Add(ReadOnlySpan<byte> batches, long commonEndOffset)
     {
-        var before = MissingFrom;
+        var previousMissingFrom = MissingFrom;
         while (MissingFrom < MissingTo && RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None
             && header.SizeInBytes <= batches.Length)
         {
             var batch = batches[..header.SizeInBytes];
             if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom) break;
-            var next = header.BaseOffset < MissingTo ? Math.Min(header.NextOffset, _current.EndOffset) : MissingTo;
-            if (next > commonEndOffset) break;
-            // A log whose start lies inside a batch holds the whole batch.
-            var beginsLog = _written.Count == 0 && header.BaseOffset < _log.LogStartOffset;
-            var fits = (header.BaseOffset >= _endOffset || beginsLog) && header.NextOffset <= _current.EndOffset;
-            if (header.BaseOffset < MissingTo && fits) Append(header, batch);
-            else if (header.BaseOffset < MissingTo && header.RecordCount > 0) break;
-            MissingFrom = next;
+
+            var startsInMissingRange = header.BaseOffset < MissingTo;
+            var nextOffset = startsInMissingRange ? Math.Min(header.NextOffset, _current.EndOffset) : MissingTo;
+            if (nextOffset > commonEndOffset) break;
+
+            if (startsInMissingRange)
+            {
+                if (FitsCurrentSegment(header))
+                {
+                    Append(header, batch);
+                }
+                else if (header.RecordCount > 0)
+                {
+                    break;
+                }
+            }
+
+            MissingFrom = nextOffset;
             HasCopied = true;
             batches = batches[header.SizeInBytes..];
         }
-        return MissingFrom > before;
+        return MissingFrom > previousMissingFrom;
     }
 
     /// <summary>Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.</summary>
     public void GiveUp()
     {
         var markers = LostMarkers.Of(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
-        var open = string.Join(", ", _producers.Producers.Values.Where(producer => producer.InTransaction).Select(producer => producer.ProducerId));
-        var doubt = markers is null && open.Length > 0 ? $"; the outcome of a transaction may be lost with them, for the producers {open}" : "";
-        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, $"damage in {Path.GetFileName(_current.Segment.Path)}{doubt}"));
+        var openProducerIds = _producers.Producers.Values
+            .Where(producer => producer.InTransaction)
+            .Select(producer => producer.ProducerId);
+        var producerList = string.Join(", ", openProducerIds);
+        var reason = $"damage in {Path.GetFileName(_current.Segment.Path)}";
+        if (markers is null && producerList.Length > 0)
+        {
+            reason += $"; the outcome of a transaction may be lost with them, for the producers {producerList}";
+        }
+
+        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, reason));
         foreach (var (offset, (producerId, type)) in markers ?? [])
         {
-            var producer = _producers.Producers.GetValueOrDefault(producerId);
-            var marker = new EndTransactionMarker(type, Math.Max(0, producer?.CoordinatorEpoch ?? 0));
-            var batch = RecordBatchBuilder.BuildMarker(marker, producer?.LastTimestamp ?? 0, producerId, producer?.Epoch ?? 0, offset);
-            RecordBatchHeader.SetLeaderEpoch(batch, EpochAt(offset));
-            Append(batch);
+            AppendTransactionMarker(offset, producerId, type);
         }
+
         MissingFrom = MissingTo;
     }
 
@@ -113,6 +128,27 @@ public sealed class LogRestore : IDisposable
         foreach (var bounds in _old) _log.Segments.Release(bounds.Segment);
         _pending.Dispose();
         foreach (var segment in _written) segment.Dispose();
+    }
+
+    private bool FitsCurrentSegment(in RecordBatchHeader header)
+    {
+        // A log whose start lies inside a batch holds the whole batch.
+        var beginsLog = _written.Count == 0 && header.BaseOffset < _log.LogStartOffset;
+        var hasValidStart = header.BaseOffset >= _endOffset || beginsLog;
+        return hasValidStart && header.NextOffset <= _current.EndOffset;
+    }
+
+    private void AppendTransactionMarker(long offset, long producerId, ControlRecordType type)
+    {
+        var producer = _producers.Producers.GetValueOrDefault(producerId);
+        var coordinatorEpoch = Math.Max(0, producer?.CoordinatorEpoch ?? 0);
+        var timestamp = producer?.LastTimestamp ?? 0;
+        var producerEpoch = producer?.Epoch ?? 0;
+
+        var marker = new EndTransactionMarker(type, coordinatorEpoch);
+        var batch = RecordBatchBuilder.BuildMarker(marker, timestamp, producerId, producerEpoch, offset);
+        RecordBatchHeader.SetLeaderEpoch(batch, EpochAt(offset));
+        Append(batch);
     }
 
     /// <returns>The end of each missing range, again and again until the caller has supplied the range.</returns>
@@ -130,8 +166,8 @@ public sealed class LogRestore : IDisposable
                 var overlaps = CopyFrom(reader);
                 isComplete = !overlaps && reader.Fault is null;
                 if (reader.Fault is null) break;
-                var end = reader.SkipDamage().To;
-                while (MissingFrom < end) yield return end;
+                var damageEndOffset = reader.SkipDamage().To;
+                while (MissingFrom < damageEndOffset) yield return damageEndOffset;
             }
             while (!isComplete && MissingFrom < bounds.EndOffset) yield return bounds.EndOffset;
             if (_endOffset < bounds.EndOffset) AppendEmptyBatch(bounds.EndOffset - 1);
@@ -154,7 +190,12 @@ public sealed class LogRestore : IDisposable
     /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
     private void AppendEmptyBatch(long offset) => Append(EmptyBatch.Create(offset, offsets: 1, EpochAt(offset)));
 
-    private int EpochAt(long offset) => Math.Max(_log.LeaderEpochs.EpochOf(offset) ?? 0, _epochs.Count > 0 ? _epochs[^1].Epoch : 0);
+    private int EpochAt(long offset)
+    {
+        var epochInLog = _log.LeaderEpochs.EpochOf(offset) ?? 0;
+        var lastWrittenEpoch = _epochs.Count > 0 ? _epochs[^1].Epoch : 0;
+        return Math.Max(epochInLog, lastWrittenEpoch);
+    }
 
     private void Append(byte[] batch)
     {
@@ -167,26 +208,56 @@ public sealed class LogRestore : IDisposable
         var settings = _log.Settings;
         // The missing range may be several deleted segments.
         var maxBytes = Math.Max(settings.SegmentBytes, _current.Size);
-        if (_target is not null && ((long)_target.Size + batch.Length > maxBytes || !_target.Segment.CanHold(header.LastOffset))) FinishTarget();
+        if (_target is not null)
+        {
+            var isFull = (long)_target.Size + batch.Length > maxBytes;
+            if (isFull || !_target.Segment.CanHold(header.LastOffset))
+            {
+                FinishTarget();
+            }
+        }
+
         if (_target is null)
         {
-            var baseOffset = header.LastOffset - _endOffset <= int.MaxValue ? Math.Min(_endOffset, header.BaseOffset) : header.BaseOffset;
+            var fitsRelativeOffset = header.LastOffset - _endOffset <= int.MaxValue;
+            var baseOffset = fitsRelativeOffset ? Math.Min(_endOffset, header.BaseOffset) : header.BaseOffset;
             _target = new CleanedSegment(_log.Environment, _current.Segment, settings.IndexIntervalBytes, _pending, throttle: null, baseOffset);
             _written.Add(_target);
         }
         _target.Append(batch);
         _endOffset = header.NextOffset;
         if (_epochs.Count == 0 || header.LeaderEpoch > _epochs[^1].Epoch) _epochs.Add(new EpochStart(header.LeaderEpoch, header.BaseOffset));
-        EndTransactionMarker? marker = header.IsControl && EndTransactionMarker.TryRead(batch, out var read) ? read : null;
-        if (_producers.Apply(header, marker) is not { Aborted: true } aborted) return;
-        _aborted.Add(new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
+        UpdateProducerState(header, batch);
+    }
+
+    private void UpdateProducerState(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        EndTransactionMarker? marker = null;
+        if (header.IsControl && EndTransactionMarker.TryRead(batch, out var parsedMarker))
+        {
+            marker = parsedMarker;
+        }
+
+        var completedTransaction = _producers.Apply(header, marker);
+        if (completedTransaction is { Aborted: true } aborted)
+        {
+            var lastStableOffset = _producers.LastStableOffset(aborted);
+            _aborted.Add(
+                new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, lastStableOffset));
+        }
     }
 
     private void FinishTarget()
     {
         var target = _target!;
-        // With batches left out, the old index knows the transactions better than the batches do.
-        var aborted = Lost.IsEmpty || !_current.Segment.Transactions.Verify() ? _aborted : _current.Segment.Transactions.Entries();
+
+        // If batches were left out, an intact old index lists the aborted transactions more reliably than a replay.
+        IEnumerable<AbortedTransaction> aborted = _aborted;
+        if (!Lost.IsEmpty && _current.Segment.Transactions.Verify())
+        {
+            aborted = _current.Segment.Transactions.Entries();
+        }
+
         foreach (var transaction in aborted.Where(entry => entry.LastOffset >= target.Segment.BaseOffset && entry.LastOffset < _endOffset))
         {
             target.Append(transaction);

@@ -15,7 +15,7 @@ public sealed record ScrubSettings(long BytesPerSecond, TimeSpan Interval)
 /// <param name="logs">Returns the logs that are open now.</param>
 public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger) : IDisposable
 {
-    /// <summary>The first pass leaves the disk to the start of the node, and still comes on a node that is restarted often.</summary>
+    /// <summary>Long enough not to slow the node's startup, and short enough for a node that restarts often.</summary>
     private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();

@@ -5,7 +5,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What a segment's indexes said when they were written. It holds only while the segment has this base offset and size.</summary>
+/// <summary>The state of a segment's indexes. Valid only while the segment has this base offset and size.</summary>
 internal readonly record struct SegmentSummary(long BaseOffset, int Size, int OffsetEntries, long LargestTimestamp, uint TransactionsChecksum)
 {
     public static SegmentSummary Of(Segment segment) =>
@@ -14,8 +14,14 @@ internal readonly record struct SegmentSummary(long BaseOffset, int Size, int Of
 
 /// <summary>The file <c>log-summary</c>: checksums for those files of a partition that have none in Kafka's formats. Kafka ignores it.</summary>
 /// <remarks>
-/// Lines of numbers: the fields of the log, those of each segment, and last a CRC-32C of all lines before. The file may be missing or out of date, as
-/// after a crash. A mismatch therefore only makes the log check or rebuild something, and never drops a record.
+/// ASCII lines of decimal numbers, separated by spaces:
+/// <code>
+/// first line     Version GapsBelow EpochsChecksum MayBeIncomplete ExpectedEndOffset
+/// each segment   BaseOffset Size OffsetEntries LargestTimestamp TransactionsChecksum
+/// last line      CRC-32C of all lines before
+/// </code>
+/// The file may be missing or out of date, as after a crash. A mismatch therefore only makes the log check or rebuild
+/// something, and never drops a record.
 /// </remarks>
 /// <param name="GapsBelow">Up to this offset Kafka's cleaner has left gaps between segments. Elsewhere such a gap is damage.</param>
 /// <param name="MayBeIncomplete"><inheritdoc cref="Log.MayBeIncomplete"/></param>
@@ -32,21 +38,34 @@ internal sealed record LogSummary(
         var path = Path.Combine(folder, LogFiles.Summary);
         if (!disk.FileExists(path)) return null;
         var bytes = disk.ReadAll(path).AsSpan();
-        var body = bytes[..(bytes.TrimEnd((byte)'\n').LastIndexOf((byte)'\n') + 1)];
-        if (body.IsEmpty || !bytes[body.Length..].SequenceEqual(ChecksumLine(body))) return null;
-        var rows = Encoding.ASCII.GetString(body).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => Array.ConvertAll(line.Split(' '), field => long.Parse(field, CultureInfo.InvariantCulture))).ToList();
-        if (rows[0] is not [Version, var gapsBelow, var epochs, var incomplete, var expectedEnd] || rows.Exists(row => row.Length != Fields))
+        var checksumLineStart = bytes.TrimEnd((byte)'\n').LastIndexOf((byte)'\n') + 1;
+        var body = bytes[..checksumLineStart];
+        if (body.IsEmpty || !bytes[checksumLineStart..].SequenceEqual(ChecksumLine(body))) return null;
+
+        var lines = Encoding.ASCII.GetString(body).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var rows = lines.Select(ParseLine).ToList();
+        if (rows[0] is not [Version, var gapsBelow, var epochsChecksum, var incompleteFlag, var expectedEndOffset])
+        {
             return null;
-        var segments = rows.Skip(1).Select(row => new SegmentSummary(row[0], (int)row[1], (int)row[2], row[3], (uint)row[4]));
-        return new LogSummary(gapsBelow, (uint)epochs, incomplete != 0, expectedEnd, [.. segments]);
+        }
+
+        if (rows.Exists(row => row.Length != Fields))
+        {
+            return null;
+        }
+
+        var segments = rows.Skip(1).Select(ToSegmentSummary);
+        return new LogSummary(gapsBelow, (uint)epochsChecksum, incompleteFlag != 0, expectedEndOffset, [.. segments]);
     }
 
     /// <summary>Does nothing if the file has this content.</summary>
     public void Write(IDisk disk, string folder, bool sync)
     {
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"{Version} {GapsBelow} {EpochsChecksum} {(MayBeIncomplete ? 1 : 0)} {ExpectedEndOffset}\n");
+        var incompleteFlag = MayBeIncomplete ? 1 : 0;
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{Version} {GapsBelow} {EpochsChecksum} {incompleteFlag} {ExpectedEndOffset}\n");
         foreach (var (baseOffset, size, entries, timestamp, transactions) in Segments)
         {
             text.Append(CultureInfo.InvariantCulture, $"{baseOffset} {size} {entries} {timestamp} {transactions}\n");
@@ -54,8 +73,22 @@ internal sealed record LogSummary(
         var body = Encoding.ASCII.GetBytes(text.ToString());
         byte[] bytes = [.. body, .. ChecksumLine(body)];
         var path = Path.Combine(folder, LogFiles.Summary);
-        if (disk.FileLength(path) != bytes.Length || !disk.ReadAll(path).AsSpan().SequenceEqual(bytes)) disk.Replace(path, bytes, sync);
+        var isUnchanged = disk.FileLength(path) == bytes.Length && disk.ReadAll(path).AsSpan().SequenceEqual(bytes);
+        if (!isUnchanged)
+        {
+            disk.Replace(path, bytes, sync);
+        }
     }
+
+    private static long[] ParseLine(string line) =>
+        Array.ConvertAll(line.Split(' '), field => long.Parse(field, CultureInfo.InvariantCulture));
+
+    private static SegmentSummary ToSegmentSummary(long[] row) => new(
+        BaseOffset: row[0],
+        Size: (int)row[1],
+        OffsetEntries: (int)row[2],
+        LargestTimestamp: row[3],
+        TransactionsChecksum: (uint)row[4]);
 
     private static byte[] ChecksumLine(ReadOnlySpan<byte> body) =>
         Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Crc32C.Compute(body)}\n"));

@@ -16,14 +16,16 @@ internal static class LostMarkers
     {
         var markers = new SortedList<long, (long, ControlRecordType)>();
         var segments = log.Segments.All;
-        var first = Math.Max(0, Array.FindLastIndex(segments, segment => segment.BaseOffset <= from));
-        if (!segments.Skip(first).All(segment => segment.Transactions.Verify())) return null;
-        // In this order, a transaction that is aborted meanwhile counts as open or as aborted, and never as committed.
-        var now = log.DescribeProducers().ToDictionary(producer => producer.ProducerId);
+        var firstSegmentIndex = Math.Max(0, Array.FindLastIndex(segments, segment => segment.BaseOffset <= from));
+        if (!segments.Skip(firstSegmentIndex).All(segment => segment.Transactions.Verify())) return null;
+
+        // Read the producers before the aborted transactions. A transaction that is aborted in between then counts as
+        // open or as aborted, and never as committed.
+        var currentProducers = log.DescribeProducers().ToDictionary(producer => producer.ProducerId);
         var aborted = log.AbortedTransactions(from, long.MaxValue);
         foreach (var entry in aborted.Where(entry => entry.LastOffset < to)) markers[entry.LastOffset] = (entry.ProducerId, ControlRecordType.Abort);
         var offset = from;
-        foreach (var producerId in Committed(before, from, now, aborted))
+        foreach (var producerId in Committed(before, from, currentProducers, aborted))
         {
             while (markers.ContainsKey(offset)) offset++;
             if (offset < to) markers[offset] = (producerId, ControlRecordType.Commit);
@@ -32,20 +34,39 @@ internal static class LostMarkers
     }
 
     /// <summary>
-    /// The transactions that were open, and have neither been aborted nor are still open. One that was committed after the range is only split by
-    /// another marker. The range may have fewer offsets than that, so those come first that would otherwise be aborted or stay open.
+    /// The producers whose transaction was open at the offset, and is neither aborted nor still open.
     /// </summary>
+    /// <remarks>
+    /// If a transaction was committed after the lost range, an extra commit marker only splits it. The range may have
+    /// too few offsets for all markers, so the transactions that would otherwise be aborted or stay open come first.
+    /// </remarks>
     private static IEnumerable<long> Committed(
-        ProducerStates before, long offset, Dictionary<long, ProducerDescription> now, ImmutableArray<AbortedTransaction> aborted)
+        ProducerStates before,
+        long offset,
+        Dictionary<long, ProducerDescription> currentProducers,
+        ImmutableArray<AbortedTransaction> aborted)
     {
-        var nextAbort = aborted.GroupBy(entry => entry.ProducerId).ToDictionary(all => all.Key, all => all.Min(entry => entry.FirstOffset));
-        return
-            from producer in before.Producers.Values
-            let next = nextAbort.GetValueOrDefault(producer.ProducerId, long.MaxValue)
-            let latest = now.TryGetValue(producer.ProducerId, out var found) ? found : (ProducerDescription?)null
-            let isStillOpen = latest?.TransactionFirstOffset >= 0 && latest?.TransactionFirstOffset < offset
-            where producer.InTransaction && next > producer.TransactionFirstOffset && !isStillOpen
-            orderby next, latest?.LastTimestamp
-            select producer.ProducerId;
+        var nextAbortedOffsets = aborted
+            .GroupBy(entry => entry.ProducerId)
+            .ToDictionary(group => group.Key, group => group.Min(entry => entry.FirstOffset));
+
+        return before.Producers.Values
+            .Where(producer => producer.InTransaction && !IsAborted(producer) && !IsStillOpen(producer))
+            .OrderBy(GetNextAbortedOffset)
+            .ThenBy(FindLastTimestamp)
+            .Select(producer => producer.ProducerId);
+
+        long GetNextAbortedOffset(ProducerState producer) =>
+            nextAbortedOffsets.GetValueOrDefault(producer.ProducerId, long.MaxValue);
+
+        bool IsAborted(ProducerState producer) => GetNextAbortedOffset(producer) <= producer.TransactionFirstOffset;
+
+        bool IsStillOpen(ProducerState producer) =>
+            currentProducers.TryGetValue(producer.ProducerId, out var current)
+            && current.TransactionFirstOffset >= 0
+            && current.TransactionFirstOffset < offset;
+
+        long? FindLastTimestamp(ProducerState producer) =>
+            currentProducers.TryGetValue(producer.ProducerId, out var current) ? current.LastTimestamp : null;
     }
 }

@@ -15,8 +15,8 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
         var isFilePresent = segment.IsFilePresent;
         var damage = ImmutableArray.CreateBuilder<DamagedRange>();
         using var reader = new BatchReader(bounds, epochs, throttle: throttle);
-        var offsets = new IndexCursor<(long Offset, int Position)>(segment.Offsets.Entries());
-        var times = new IndexCursor<(long Timestamp, long Offset)>(segment.Times.Entries());
+        var offsetCursor = new IndexCursor<(long Offset, int Position)>(segment.Offsets.Entries());
+        var timeCursor = new IndexCursor<(long Timestamp, long Offset)>(segment.Times.Entries());
         long largestTimestamp = RecordBatchHeader.None;
         while (true)
         {
@@ -24,10 +24,8 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
             {
                 var header = reader.Header;
                 largestTimestamp = Math.Max(largestTimestamp, header.MaxTimestamp);
-                if (offsets.Current == (header.LastOffset, reader.Position)) offsets.MoveNext();
-                if (times.Current is { } time && time.Timestamp == header.MaxTimestamp && time.Offset >= header.BaseOffset
-                    && time.Offset <= header.LastOffset)
-                    times.MoveNext();
+                if (offsetCursor.Current == (header.LastOffset, reader.Position)) offsetCursor.MoveNext();
+                if (timeCursor.Current is { } entry && MatchesBatch(entry, header)) timeCursor.MoveNext();
             }
             if (reader.Fault is null) break;
             damage.Add(reader.SkipDamage());
@@ -35,11 +33,28 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
         if (damage.Count > 0) return new SegmentCheck(damage.ToImmutable(), null);
         if (!isFilePresent) return new SegmentCheck([], "its file is deleted");
         if (!segment.Transactions.Verify()) return new SegmentCheck([], "its transaction index is damaged");
-        if (offsets.Current is { } offset && (isSealed || offset.Offset < reader.NextOffset))
+
+        if (offsetCursor.Current is { } offsetEntry && ShouldHaveMatched(offsetEntry.Offset))
+        {
             return new SegmentCheck([], "its offset index is damaged");
-        var isTimeLeft = times.Current is { } left && (isSealed || left.Offset < reader.NextOffset);
-        return new SegmentCheck([], isTimeLeft || segment.LargestTimestamp < largestTimestamp ? "its time index is damaged" : null);
+        }
+
+        var hasUnmatchedTimeEntry = timeCursor.Current is { } timeEntry && ShouldHaveMatched(timeEntry.Offset);
+        if (hasUnmatchedTimeEntry || segment.LargestTimestamp < largestTimestamp)
+        {
+            return new SegmentCheck([], "its time index is damaged");
+        }
+
+        return new SegmentCheck([], IndexFault: null);
+
+        // An active segment's indexes may have entries for batches that were appended during the check.
+        bool ShouldHaveMatched(long entryOffset) => isSealed || entryOffset < reader.NextOffset;
     }
+
+    private static bool MatchesBatch((long Timestamp, long Offset) timeEntry, in RecordBatchHeader header) =>
+        timeEntry.Timestamp == header.MaxTimestamp
+        && timeEntry.Offset >= header.BaseOffset
+        && timeEntry.Offset <= header.LastOffset;
 
     /// <summary>The first entry of an index that no batch has matched yet; null when all have matched.</summary>
     private sealed class IndexCursor<T>

@@ -13,25 +13,27 @@ internal sealed class SegmentRepair(
     /// <inheritdoc cref="Log.BeginRestore"/>
     public LogRestore? Begin(Log log, long baseOffset, bool copiesAll)
     {
-        Segment[] all;
-        ImmutableArray<SegmentBounds> old;
+        Segment[] allSegments;
+        ImmutableArray<SegmentBounds> oldSegments;
         int truncations;
         lock (segments.Lock)
         {
-            all = segments.All;
+            allSegments = segments.All;
             truncations = segments.Truncations;
-            var damaged = Array.FindIndex(all, segment => segment.BaseOffset == baseOffset);
-            if (folder.IsClosed || damaged < 0 || damaged == all.Length - 1) return null;
-            if (all[damaged].Damage.IsEmpty && LacksEarlierTransactions(all[damaged])) return null;
-            old = [.. (copiesAll ? Enumerable.Range(0, all.Length - 1) : [damaged]).Select(index => segments.BoundsOf(all, index))];
+            var damagedIndex = Array.FindIndex(allSegments, segment => segment.BaseOffset == baseOffset);
+            if (folder.IsClosed || damagedIndex < 0 || damagedIndex == allSegments.Length - 1) return null;
+            if (allSegments[damagedIndex].Damage.IsEmpty && LacksEarlierTransactions(allSegments[damagedIndex])) return null;
+
+            var indexesToReplace = copiesAll ? Enumerable.Range(0, allSegments.Length - 1) : [damagedIndex];
+            oldSegments = [.. indexesToReplace.Select(index => segments.BoundsOf(allSegments, index))];
             // The log holds each of its segments, so this cannot fail under the lock.
-            foreach (var bounds in old) bounds.Segment.TryAcquire();
+            foreach (var bounds in oldSegments) bounds.Segment.TryAcquire();
         }
         var states = new ProducerStates { OwnFromEpoch = folder.Settings.OwnFromEpoch };
-        var restore = new LogRestore(log, old, keepsIntactBatches: !copiesAll, states, truncations);
+        var restore = new LogRestore(log, oldSegments, keepsIntactBatches: !copiesAll, states, truncations);
         try
         {
-            new ProducerRebuild(folder.Environment, folder.FullPath, all, states).Run(old[0].Segment.BaseOffset, force: true);
+            new ProducerRebuild(folder.Environment, folder.FullPath, allSegments, states).Run(oldSegments[0].Segment.BaseOffset, force: true);
             return restore;
         }
         catch
@@ -45,21 +47,27 @@ internal sealed class SegmentRepair(
     public bool TryInstall(LogRestore restore, long sourcePurgedOffset)
     {
         var isInstalled = false;
-        var old = restore.Old;
+        var oldSegments = restore.Old;
         folder.GuardWrite(() => compaction.Purged.Raise(Math.Min(sourcePurgedOffset, restore.EndOffset)));
         segments.Change(() =>
         {
-            if (restore.Truncations != segments.Truncations || !segments.HasSealed(old)) return;
-            if (!restore.Lost.IsEmpty) KeepDamagedFiles(old);
-            if (LacksEarlierTransactions(old[0])) Array.ForEach(restore.New, DistrustReplay);
-            segments.Swap(old, restore.New);
+            if (restore.Truncations != segments.Truncations || !segments.HasSealed(oldSegments)) return;
+            if (!restore.Lost.IsEmpty) KeepDamagedFiles(oldSegments);
+            if (LacksEarlierTransactions(oldSegments[0])) Array.ForEach(restore.New, DistrustReplay);
+            segments.Swap(oldSegments, restore.New);
             // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has read the old segments.
-            if (restore.HasCopied) compaction.LowerCleanedOffset(old[0].BaseOffset);
+            if (restore.HasCopied) compaction.LowerCleanedOffset(oldSegments[0].BaseOffset);
             flusher.OnTruncated(long.MaxValue);
             epochs.Restore(restore.Epochs, restore.EndOffset, offsets.Start);
-            // Without the markers that compaction has removed, the batches do not tell which transactions are open. They still tell more than
-            // a replay that has missed some of them.
-            if (old[0].BaseOffset >= compaction.Purged.Offset || old.Any(segment => segment.WasReplayedAcrossDamage)) RestoreProducers(restore);
+
+            // If compaction has removed markers, the batches do not show reliably which transactions are open. That
+            // state is still better than the state from a replay that skipped damaged batches.
+            var hasAllMarkers = oldSegments[0].BaseOffset >= compaction.Purged.Offset;
+            if (hasAllMarkers || oldSegments.Any(segment => segment.WasReplayedAcrossDamage))
+            {
+                RestoreProducers(restore);
+            }
+
             Count++;
             isInstalled = true;
         });
@@ -70,9 +78,21 @@ internal sealed class SegmentRepair(
     /// Whether the segment needs a new transaction index, and the transactions that are open at its start are unknown because of earlier damage.
     /// An index written now could show a committed transaction, whose marker is damaged, as a part of a later one that was aborted.
     /// </summary>
-    private bool LacksEarlierTransactions(Segment segment) =>
-        segment.Transactions.IsDamaged && segments.Damage.Any(range => range.From < segment.BaseOffset)
-        && (segment.WasReplayedAcrossDamage || !folder.Disk.FileExists(folder.SnapshotPath(segment.BaseOffset)));
+    private bool LacksEarlierTransactions(Segment segment)
+    {
+        if (!segment.Transactions.IsDamaged)
+        {
+            return false;
+        }
+
+        var hasEarlierDamage = segments.Damage.Any(range => range.From < segment.BaseOffset);
+        if (!hasEarlierDamage)
+        {
+            return false;
+        }
+
+        return segment.WasReplayedAcrossDamage || !folder.Disk.FileExists(folder.SnapshotPath(segment.BaseOffset));
+    }
 
     private static void DistrustReplay(Segment segment)
     {
@@ -97,21 +117,45 @@ internal sealed class SegmentRepair(
     private void RestoreProducers(LogRestore restore)
     {
         var disk = folder.Disk;
-        var next = segments.All[LogSegments.Floor(segments.All, restore.EndOffset)];
-        if (!restore.Snapshots.TryGetValue(restore.EndOffset, out var restored)) return;
-        var path = folder.SnapshotPath(restore.EndOffset);
-        var stored = disk.FileExists(path) ? ProducerSnapshot.TryRead(disk.ReadAll(path)) : null;
-        var agrees = stored is not null && OpenTransactions(stored).SetEquals(OpenTransactions(ProducerSnapshot.TryRead(restored)!));
-        foreach (var (offset, snapshot) in restore.Snapshots) disk.Replace(folder.SnapshotPath(offset), snapshot, sync: false);
-        if (next == segments.Active && next.Size == 0 && (!agrees || restore.Old.Any(segment => segment.WasReplayedAcrossDamage)))
+        var nextSegment = segments.All[LogSegments.Floor(segments.All, restore.EndOffset)];
+        if (!restore.Snapshots.TryGetValue(restore.EndOffset, out var restoredSnapshot)) return;
+
+        var matchesStoredState = HasSameOpenTransactions(folder.SnapshotPath(restore.EndOffset), restoredSnapshot);
+        foreach (var (offset, snapshot) in restore.Snapshots)
         {
-            producers.Rebuild();
-            producers.PublishFirstUnstableOffset();
+            disk.Replace(folder.SnapshotPath(offset), snapshot, sync: false);
         }
-        else if (!agrees)
+
+        var reachesLogEnd = nextSegment == segments.Active && nextSegment.Size == 0;
+        if (reachesLogEnd)
         {
-            DistrustReplay(next);
+            if (!matchesStoredState || restore.Old.Any(segment => segment.WasReplayedAcrossDamage))
+            {
+                producers.Rebuild();
+                producers.PublishFirstUnstableOffset();
+            }
         }
+        else if (!matchesStoredState)
+        {
+            DistrustReplay(nextSegment);
+        }
+    }
+
+    private bool HasSameOpenTransactions(string snapshotPath, byte[] restoredSnapshot)
+    {
+        if (!folder.Disk.FileExists(snapshotPath))
+        {
+            return false;
+        }
+
+        var storedStates = ProducerSnapshot.TryRead(folder.Disk.ReadAll(snapshotPath));
+        if (storedStates is null)
+        {
+            return false;
+        }
+
+        var restoredStates = ProducerSnapshot.TryRead(restoredSnapshot)!;
+        return OpenTransactions(storedStates).SetEquals(OpenTransactions(restoredStates));
     }
 
     private static HashSet<(long, long)> OpenTransactions(List<ProducerState> states) =>

@@ -15,8 +15,15 @@ public static class KeyBatches
         if (TryReadAtHint(log, entry, batch)) return ErrorCode.None;
         using var slice = log.Read(entry.Offset, long.MaxValue, maxBytes: 0, atLeastOneBatch: true, out var info);
         if (slice is null) return info.Error;
-        // Only a follower's log is cut.
-        if (slice.Read(0, batch.Free(info.FirstBatchBytes)[..info.FirstBatchBytes]) < info.FirstBatchBytes) return ErrorCode.NotLeaderOrFollower;
+
+        var destination = batch.Free(info.FirstBatchBytes)[..info.FirstBatchBytes];
+        var bytesRead = slice.Read(0, destination);
+        if (bytesRead < info.FirstBatchBytes)
+        {
+            // The log was truncated during the read, which happens only on a follower.
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
         batch.Advance(info.FirstBatchBytes);
         return ErrorCode.None;
     }
@@ -27,9 +34,9 @@ public static class KeyBatches
     {
         if (header.Codec == CompressionCodec.None || header.RecordCount == 0) return null;
         var section = batch[RecordBatchHeader.Size..];
-        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var why))
+        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var reason))
         {
-            throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {why}");
+            throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {reason}");
         }
 
         return records;
@@ -39,8 +46,25 @@ public static class KeyBatches
     public static ReadOnlySpan<byte> AppendIdOf(scoped in RecordView record) => KeyTable.AppendIdOf(record);
 
     /// <summary>From this offset on, no cleaner has changed the log or is changing it.</summary>
-    internal static long UncompactedFrom(Log log) =>
-        Math.Max(log.CompactedOffset, log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) ? log.Segments.Active.BaseOffset : 0);
+    internal static long UncompactedFrom(Log log)
+    {
+        var compactedOffset = log.CompactedOffset;
+        var isCompacted = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
+        var cleanableEndOffset = isCompacted ? log.Segments.Active.BaseOffset : 0;
+        return Math.Max(compactedOffset, cleanableEndOffset);
+    }
+
+    private static bool IsIntactBatchOfEntry(ReadOnlySpan<byte> bytes, in KeyEntry entry)
+    {
+        if (RecordBatchHeader.TryRead(bytes, out var header) != ErrorCode.None)
+        {
+            return false;
+        }
+
+        return header.SizeInBytes == bytes.Length
+            && header.BaseOffset + entry.OffsetDelta == entry.Offset
+            && RecordBatchHeader.ComputeCrc(bytes) == header.Crc;
+    }
 
     private static bool TryReadAtHint(Log log, in KeyEntry entry, PooledBytes batch)
     {
@@ -52,13 +76,14 @@ public static class KeyBatches
         try
         {
             var bytes = batch.Free(entry.BatchBytes)[..entry.BatchBytes];
-            var isRight = segment.File.Read(entry.Position, bytes) == bytes.Length
-                && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None
-                && header.SizeInBytes == bytes.Length
-                && header.BaseOffset + entry.OffsetDelta == entry.Offset
-                && RecordBatchHeader.ComputeCrc(bytes) == header.Crc;
-            if (isRight) batch.Advance(bytes.Length);
-            return isRight;
+            var bytesRead = segment.File.Read(entry.Position, bytes);
+            if (bytesRead != bytes.Length || !IsIntactBatchOfEntry(bytes, entry))
+            {
+                return false;
+            }
+
+            batch.Advance(bytes.Length);
+            return true;
         }
         catch (Exception error) when (error.IsDiskError())
         {

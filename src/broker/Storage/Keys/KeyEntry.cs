@@ -8,19 +8,21 @@ namespace Milena.Storage;
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct KeyHash(ulong High, uint Low)
 {
-    internal bool IsAppendId => (Low & 1) != 0;
+    private const uint AppendIdBit = 1;
+
+    internal bool IsAppendId => (Low & AppendIdBit) != 0;
 
     public static KeyHash Of(ReadOnlySpan<byte> key)
     {
         var hash = XxHash128.HashToUInt128(key);
-        return new((ulong)(hash >> 64), (uint)hash & ~1u);
+        return new KeyHash(High: (ulong)(hash >> 64), Low: (uint)hash & ~AppendIdBit);
     }
 
     /// <summary>The hash of an append id of this key.</summary>
     public KeyHash WithAppendId(ReadOnlySpan<byte> id)
     {
         var hash = XxHash128.HashToUInt128(id, seed: (long)High);
-        return new((ulong)(hash >> 64), ((uint)hash ^ Low) | 1);
+        return new KeyHash(High: (ulong)(hash >> 64), Low: ((uint)hash ^ Low) | AppendIdBit);
     }
 }
 
@@ -32,7 +34,7 @@ public readonly record struct KeyEntry
     internal const int Size = 32;
     internal const int NoPosition = -1;
 
-    // Negative while the record may belong to an aborted transaction.
+    // The batch's size, or its bitwise complement (negative) while the record may belong to an aborted transaction.
     private readonly int _batchBytes;
 
     internal KeyEntry(KeyHash hash, long offset, int offsetDelta = 0, int position = NoPosition, int batchBytes = 0, bool mayBeAborted = false)
@@ -61,8 +63,20 @@ public readonly record struct KeyEntry
     internal KeyEntry AsCommitted() => new(Hash, Offset, OffsetDelta, Position, BatchBytes);
 
     /// <summary>The order of a file: by hash, then by offset.</summary>
-    internal bool IsBefore(in KeyEntry other) =>
-        Hash.High != other.Hash.High ? Hash.High < other.Hash.High : Hash.Low != other.Hash.Low ? Hash.Low < other.Hash.Low : Offset < other.Offset;
+    internal bool IsBefore(in KeyEntry other)
+    {
+        if (Hash.High != other.Hash.High)
+        {
+            return Hash.High < other.Hash.High;
+        }
+
+        if (Hash.Low != other.Hash.Low)
+        {
+            return Hash.Low < other.Hash.Low;
+        }
+
+        return Offset < other.Offset;
+    }
 }
 
 /// <summary>The offsets that a part of the key index covers, and the last batch in them, by which a different log is recognized.</summary>

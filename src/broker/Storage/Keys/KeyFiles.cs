@@ -18,28 +18,31 @@ internal sealed class KeyFiles(Log log)
     /// <summary>Durably deletes the runs that reach beyond a log's new end. The log calls it before other records can take those offsets.</summary>
     public static void DeleteAbove(IDisk disk, string folder, IEnumerable<string> files, long endOffset)
     {
-        var above = files.Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)
-            && long.TryParse(Path.GetFileNameWithoutExtension(path).Split('-')[^1], CultureInfo.InvariantCulture, out var to)
-            && to > endOffset).ToList();
-        above.ForEach(disk.DeleteFile);
-        if (above.Count > 0) disk.SyncFolder(folder);
+        var obsoletePaths = files.Where(path => IsRunEndingAbove(path, endOffset)).ToList();
+        obsoletePaths.ForEach(disk.DeleteFile);
+        if (obsoletePaths.Count > 0) disk.SyncFolder(folder);
     }
 
     /// <summary>Opens the runs that follow each other and describe this log, and deletes all others.</summary>
     public KeyRun[] Load()
     {
         var paths = Paths();
-        List<KeyRun> intact = [];
+        List<KeyRun> intactRuns = [];
         foreach (var path in paths)
         {
-            if (KeyRun.TryOpen(Folder.Disk, path, TopicId) is { } run) intact.Add(run);
+            if (KeyRun.TryOpen(Folder.Disk, path, TopicId) is { } run) intactRuns.Add(run);
             else StorageEvents.Unreadable(log.Environment.Logger, path);
         }
-        // A crash may leave a merged run beside its parts. Of those that begin alike, the longest is taken.
+
+        // A crash may leave a merged run beside its parts. Of the runs with the same start, take the longest.
         List<KeyRun> chain = [];
-        foreach (var run in intact.OrderBy(run => run.Range.From).ThenByDescending(run => run.Range.To))
+        foreach (var run in intactRuns.OrderBy(run => run.Range.From).ThenByDescending(run => run.Range.To))
         {
-            if ((chain.Count == 0 || chain[^1].Range.To == run.Range.From) && Describes(run.Range)) chain.Add(run);
+            var continuesChain = chain.Count == 0 || chain[^1].Range.To == run.Range.From;
+            if (continuesChain && Describes(run.Range))
+            {
+                chain.Add(run);
+            }
         }
         foreach (var path in paths.Except(chain.Select(run => run.Path))) Delete(path);
         return [.. chain];
@@ -47,15 +50,15 @@ internal sealed class KeyFiles(Log log)
 
     /// <param name="sorted">In the order of <see cref="KeyEntry.IsBefore"/>.</param>
     /// <param name="maxCount">An upper bound of their number.</param>
-    /// <param name="truncations">The log's count when the entries were read.</param>
+    /// <param name="truncations">The log's truncation count when the entries were read.</param>
     /// <exception cref="OperationCanceledException">Also if the log was truncated since.</exception>
     public KeyRun Write(KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, int truncations, CancellationToken cancellationToken)
     {
         var path = Path.Combine(Folder.FullPath, $"{range.From:D20}-{range.To:D20}{KeyRun.Suffix}");
-        var temporary = path + LogFiles.TemporarySuffix;
+        var temporaryPath = path + LogFiles.TemporarySuffix;
         try
         {
-            using (var file = WhileOpen(() => Folder.Disk.Open(temporary, FileOpenMode.ReadWrite)))
+            using (var file = WhileOpen(() => Folder.Disk.Open(temporaryPath, FileOpenMode.ReadWrite)))
             {
                 file.SetLength(0);
                 WriteContent(file, range, sorted, maxCount, cancellationToken);
@@ -67,13 +70,13 @@ internal sealed class KeyFiles(Log log)
             {
                 if (truncations != log.Segments.Truncations) throw new OperationCanceledException("The log was truncated.");
                 Folder.ThrowIfUnusable();
-                Folder.Disk.MoveFile(temporary, path);
+                Folder.Disk.MoveFile(temporaryPath, path);
                 return KeyRun.TryOpen(Folder.Disk, path, TopicId) ?? throw new IOException($"'{path}' does not hold what was written to it.");
             }
         }
         catch
         {
-            Delete(temporary);
+            Delete(temporaryPath);
             throw;
         }
     }
@@ -88,6 +91,18 @@ internal sealed class KeyFiles(Log log)
     }
 
     public void DeleteAll() => Paths().ForEach(Delete);
+
+    /// <param name="path">A run's file is named <c>{from}-{to}.keys</c>.</param>
+    private static bool IsRunEndingAbove(string path, long offset)
+    {
+        if (!path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var endText = Path.GetFileNameWithoutExtension(path).Split('-')[^1];
+        return long.TryParse(endText, CultureInfo.InvariantCulture, out var runEndOffset) && runEndOffset > offset;
+    }
 
     private List<string> Paths() =>
         WhileOpen(() => Folder.Disk.Files(Folder.FullPath).Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)).ToList());
@@ -113,14 +128,22 @@ internal sealed class KeyFiles(Log log)
     /// <remarks>Kafka and earlier versions truncate a log without <see cref="DeleteAbove"/>.</remarks>
     private bool Describes(in KeyRange range)
     {
-        var last = range.To - 1;
-        if (last < log.LogStartOffset) return true;
-        if (range.To > log.LogEndOffset || log.LeaderEpochs.EpochOf(last) != range.LastEpoch) return false;
-        if (last < KeyBatches.UncompactedFrom(log)) return true;
-        // A lone broker that has lost records may write others in the same epoch.
+        var lastOffset = range.To - 1;
+        if (lastOffset < log.LogStartOffset) return true;
+        if (range.To > log.LogEndOffset || log.LeaderEpochs.EpochOf(lastOffset) != range.LastEpoch) return false;
+        if (lastOffset < KeyBatches.UncompactedFrom(log)) return true;
+
+        // A single broker that has lost records may write others in the same epoch, so compare the CRC too.
         using var batch = new PooledBytes(RecordBatchHeader.Size);
-        return KeyBatches.Read(log, new KeyEntry(default, last), batch) == ErrorCode.CorruptMessage
-            || (RecordBatchHeader.TryRead(batch.Span, out var header) == ErrorCode.None && (header.LastOffset, header.Crc) == (last, range.LastCrc));
+        var error = KeyBatches.Read(log, new KeyEntry(default, lastOffset), batch);
+        if (error == ErrorCode.CorruptMessage)
+        {
+            return true;
+        }
+
+        return RecordBatchHeader.TryRead(batch.Span, out var header) == ErrorCode.None
+            && header.LastOffset == lastOffset
+            && header.Crc == range.LastCrc;
     }
 
     private void WriteContent(IDiskFile file, KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, CancellationToken cancellationToken)
@@ -128,33 +151,51 @@ internal sealed class KeyFiles(Log log)
         var stride = (maxCount / KeyRun.PageEntries / KeyRun.MaxFences) + 1;
         var buffer = new byte[WrittenPages * KeyRun.PageBytes];
         List<ulong> fences = [];
-        long count = 0, writtenPages = 0;
+        long count = 0;
+        long writtenPages = 0;
         foreach (var entry in sorted)
         {
-            var (page, slot) = Math.DivRem(count++, KeyRun.PageEntries);
-            if (page == writtenPages + WrittenPages) WriteUpTo(page);
-            if (slot == 0 && page % stride == 0) fences.Add(entry.Hash.High);
-            MemoryMarshal.Write(buffer.AsSpan((int)(((page - writtenPages) * KeyRun.PageBytes) + (slot * KeyEntry.Size))), entry);
-        }
-        WriteUpTo((count + KeyRun.PageEntries - 1) / KeyRun.PageEntries);
+            var (page, slot) = Math.DivRem(count, KeyRun.PageEntries);
+            count++;
 
-        var trailer = new byte[(fences.Count * sizeof(ulong)) + Unsafe.SizeOf<KeyRun.Footer>() + sizeof(uint)];
-        MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(fences)).CopyTo(trailer);
+            var isBufferFull = page == writtenPages + WrittenPages;
+            if (isBufferFull) WritePagesUpTo(page);
+            if (slot == 0 && page % stride == 0) fences.Add(entry.Hash.High);
+
+            var position = ((page - writtenPages) * KeyRun.PageBytes) + (slot * KeyEntry.Size);
+            MemoryMarshal.Write(buffer.AsSpan((int)position), entry);
+        }
+
+        var pageCount = (count + KeyRun.PageEntries - 1) / KeyRun.PageEntries;
+        WritePagesUpTo(pageCount);
+
         var footer = new KeyRun.Footer(KeyRun.Format, TopicId, range, count, stride, fences.Count);
-        MemoryMarshal.Write(trailer.AsSpan(fences.Count * sizeof(ulong)), footer);
-        MemoryMarshal.Write(trailer.AsSpan(^sizeof(uint)), Crc32C.Compute(trailer.AsSpan(..^sizeof(uint))));
+        var trailer = CreateTrailer(fences, footer);
         file.Write(writtenPages * KeyRun.PageBytes, trailer);
 
-        void WriteUpTo(long pages)
+        void WritePagesUpTo(long endPage)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            for (var index = writtenPages; index < pages; index++)
+            for (var index = writtenPages; index < endPage; index++)
             {
                 var page = buffer.AsSpan((int)(index - writtenPages) * KeyRun.PageBytes, KeyRun.PageBytes);
                 MemoryMarshal.Write(page[^sizeof(uint)..], KeyRun.ChecksumOf(page, range, index));
             }
-            file.Write(writtenPages * KeyRun.PageBytes, buffer.AsSpan(0, (int)(pages - writtenPages) * KeyRun.PageBytes));
-            writtenPages = pages;
+            file.Write(writtenPages * KeyRun.PageBytes, buffer.AsSpan(0, (int)(endPage - writtenPages) * KeyRun.PageBytes));
+            writtenPages = endPage;
         }
+    }
+
+    /// <summary>The bytes after the last page: fences, footer and checksum.</summary>
+    private static byte[] CreateTrailer(List<ulong> fences, in KeyRun.Footer footer)
+    {
+        var fenceBytes = fences.Count * sizeof(ulong);
+        var trailer = new byte[fenceBytes + Unsafe.SizeOf<KeyRun.Footer>() + sizeof(uint)];
+        MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(fences)).CopyTo(trailer);
+        MemoryMarshal.Write(trailer.AsSpan(fenceBytes), footer);
+
+        var checksum = Crc32C.Compute(trailer.AsSpan(..^sizeof(uint)));
+        MemoryMarshal.Write(trailer.AsSpan(^sizeof(uint)), checksum);
+        return trailer;
     }
 }

@@ -16,11 +16,17 @@ public sealed class KeyIndex
     /// <summary>Requests stop adding to the table at this size, and wait for a flush.</summary>
     private const int MaxTableEntries = 1 << 17;
 
-    /// <summary>A request catches up by itself only if the index lacks at most this many offsets, and reads at most that many bytes.</summary>
-    private const int MaxInlineOffsets = 1 << 15, MaxInlineBytes = 4 << 20;
+    /// <summary>A request catches up by itself only if the index lacks at most this many offsets.</summary>
+    private const int MaxInlineOffsets = 1 << 15;
 
-    /// <summary>A table is flushed once it covers this many bytes, or that many for a minute, because a restart reads them again.</summary>
-    private const int MaxTableLogBytes = 64 << 20, IdleTableLogBytes = 1 << 20;
+    /// <summary>A request stops catching up once it has read this many bytes.</summary>
+    private const int MaxInlineBytes = 4 << 20;
+
+    /// <summary>A table is flushed once it covers this many bytes, because a restart reads them again.</summary>
+    private const int MaxTableLogBytes = 64 << 20;
+
+    /// <summary>A table that is <see cref="IdleTableMs"/> old is flushed once it covers this many bytes.</summary>
+    private const int IdleTableLogBytes = 1 << 20;
     private const int IdleTableMs = 60_000;
     private const int ChunkBytes = 256 << 10;
 
@@ -57,7 +63,9 @@ public sealed class KeyIndex
 
     private bool IsLoaded => _table is not null && _truncations == _log.Segments.Truncations;
 
-    private long Start => _runs.Length > 0 ? _runs[0].Range.From : (_frozen ?? _table!).Range.From;
+    private long Start => _runs.Length > 0 ? _runs[0].Range.From : InMemoryStartOffset;
+
+    private long InMemoryStartOffset => (_frozen ?? _table!).Range.From;
 
     // Lookups
 
@@ -67,7 +75,15 @@ public sealed class KeyIndex
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public long TryCatchUp(long start, long end)
     {
-        lock (_lock) return IsLoaded && Start <= start && CatchUpInline(end) ? _table!.Range.To : -1;
+        lock (_lock)
+        {
+            if (!IsLoaded || Start > start || !CatchUpInline(end))
+            {
+                return -1;
+            }
+
+            return _table!.Range.To;
+        }
     }
 
     /// <summary>Finds the last entry of a hash below an offset, up to which the log must have been indexed.</summary>
@@ -86,7 +102,16 @@ public sealed class KeyIndex
             }
             try
             {
-                for (var i = runs.Length - 1; entry is null && i >= 0 && runs[i].Range.To > start; i--) entry = runs[i].FindLast(hash, below);
+                for (var i = runs.Length - 1; entry is null && i >= 0; i--)
+                {
+                    if (runs[i].Range.To <= start)
+                    {
+                        break;
+                    }
+
+                    entry = runs[i].FindLast(hash, below);
+                }
+
                 return true;
             }
             catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)
@@ -102,19 +127,19 @@ public sealed class KeyIndex
         while (true)
         {
             KeyRun[] runs;
-            List<KeyEntry> newest = [];
+            List<KeyEntry> entriesInMemory = [];
             entries = [];
             lock (_lock)
             {
                 if (!Covers(from, below)) return false;
-                _frozen?.Collect(hash, from, newest);
-                _table!.Collect(hash, from, newest);
+                _frozen?.Collect(hash, from, entriesInMemory);
+                _table!.Collect(hash, from, entriesInMemory);
                 runs = _runs;
             }
             try
             {
                 foreach (var run in runs) run.Collect(hash, from, maxCount, entries);
-                entries.AddRange(newest.Take(maxCount - entries.Count));
+                entries.AddRange(entriesInMemory.Take(maxCount - entries.Count));
                 entries.RemoveAll(entry => entry.Offset >= below);
                 return true;
             }
@@ -132,8 +157,17 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            return IsLoaded && (_frozen ?? _table!).Range.From <= offset && CatchUpInline(_log.LogEndOffset)
-                && !_table!.Has(hash, offset, onlyTransactional) && _frozen?.Has(hash, offset, onlyTransactional) != true;
+            if (!IsLoaded || InMemoryStartOffset > offset || !CatchUpInline(_log.LogEndOffset))
+            {
+                return false;
+            }
+
+            if (_table!.Has(hash, offset, onlyTransactional))
+            {
+                return false;
+            }
+
+            return _frozen is null || !_frozen.Has(hash, offset, onlyTransactional);
         }
     }
 
@@ -145,7 +179,11 @@ public sealed class KeyIndex
     /// <summary>Whether <see cref="Advance"/> has work.</summary>
     public bool NeedsAdvance(long start, long keepFrom, int flushEntries)
     {
-        lock (_lock) return !Covers(start, _log.LogEndOffset) || IsFlushDue(flushEntries) || (_runs.Length > 0 && _runs[0].Range.To <= keepFrom);
+        lock (_lock)
+        {
+            var hasObsoleteRun = _runs.Length > 0 && _runs[0].Range.To <= keepFrom;
+            return !Covers(start, _log.LogEndOffset) || IsFlushDue(flushEntries) || hasObsoleteRun;
+        }
     }
 
     /// <summary>Whether the entries in memory should go to disk.</summary>
@@ -155,11 +193,15 @@ public sealed class KeyIndex
         {
             if (!IsLoaded) return false;
             var table = _table!;
-            return _frozen is not null || table.Count >= flushEntries || table.LogBytes >= MaxTableLogBytes
-                || (table.LogBytes >= IdleTableLogBytes && _log.Environment.MonotonicMs - table.CreatedMs >= IdleTableMs)
-                // A follower cannot read a segment again once only tiered storage has it.
-                || (_log.Settings.RemoteStorageEnable && table.Range.To >= _log.LogStartOffset && table.LogBytes > 0
-                    && table.Range.From < _log.Segments.Active.BaseOffset && table.Range.To >= _log.Segments.Active.BaseOffset);
+            var isFull = table.Count >= flushEntries || table.LogBytes >= MaxTableLogBytes;
+            if (_frozen is not null || isFull)
+            {
+                return true;
+            }
+
+            var isIdle = table.LogBytes >= IdleTableLogBytes
+                && _log.Environment.MonotonicMs - table.CreatedMs >= IdleTableMs;
+            return isIdle || MustFlushBeforeTiering(table);
         }
     }
 
@@ -174,30 +216,35 @@ public sealed class KeyIndex
     public bool Advance(long start, long keepFrom, int flushEntries, CancellationToken cancellationToken)
     {
         if (End < 0) Load(start);
-        KeyRun[] obsolete;
+        KeyRun[] obsoleteRuns;
         lock (_lock)
         {
             if (!IsLoaded) return true;
             if (Start > start || _table!.Range.To < start)
             {
-                obsolete = _runs;
+                obsoleteRuns = _runs;
                 _runs = [];
                 _frozen = null;
                 _table = new KeyTable(start, _log.Environment.MonotonicMs);
             }
             else
             {
-                obsolete = [.. _runs.TakeWhile(run => run.Range.To <= keepFrom)];
-                if (obsolete.Length > 0) _runs = _runs[obsolete.Length..];
+                obsoleteRuns = [.. _runs.TakeWhile(run => run.Range.To <= keepFrom)];
+                if (obsoleteRuns.Length > 0) _runs = _runs[obsoleteRuns.Length..];
             }
         }
-        _files.Delete(obsolete);
-        for (var end = _log.LogEndOffset; !IsFlushDue(flushEntries);)
+        _files.Delete(obsoleteRuns);
+
+        var end = _log.LogEndOffset;
+        while (!IsFlushDue(flushEntries))
         {
             cancellationToken.ThrowIfCancellationRequested();
             lock (_lock)
             {
-                if (!IsLoaded || _table!.Range.To >= end || ReadChunk() < 0) return false;
+                if (!IsLoaded || _table!.Range.To >= end) return false;
+
+                var bytesRead = ReadChunk();
+                if (bytesRead < 0) return false;
             }
         }
         Flush(cancellationToken);
@@ -222,7 +269,12 @@ public sealed class KeyIndex
     {
         KeyRun[] runs;
         int truncations;
-        lock (_lock) (runs, truncations) = (IsLoaded ? _runs : [], _truncations);
+        lock (_lock)
+        {
+            runs = IsLoaded ? _runs : [];
+            truncations = _truncations;
+        }
+
         var parts = KeyMerge.Choose(runs, _log.HighWatermark);
         // Runs that are about to be deleted would leave a gap before a merged run that begins at keepFrom.
         if (parts.Length == 0 || runs[0].Range.To <= keepFrom) return;
@@ -238,14 +290,15 @@ public sealed class KeyIndex
             OnUnreadable(error);
             return;
         }
-        bool isInstalled;
-        lock (_lock)
+
+        if (TryReplaceRuns(parts, merged))
         {
-            var at = Array.IndexOf(_runs, parts[0]);
-            isInstalled = at >= 0 && _runs.AsSpan(at).StartsWith(parts);
-            if (isInstalled) _runs = [.. _runs[..at], merged, .. _runs[(at + parts.Length)..]];
+            _files.Delete(parts);
         }
-        _files.Delete(isInstalled ? parts : [merged]);
+        else
+        {
+            _files.Delete([merged]);
+        }
     }
 
     /// <summary>Removes the index, for a topic that no longer has one.</summary>
@@ -268,6 +321,33 @@ public sealed class KeyIndex
     }
 
     private bool Covers(long start, long end) => IsLoaded && Start <= start && _table!.Range.To >= end;
+
+    // A follower cannot read a segment again once only tiered storage has it.
+    private bool MustFlushBeforeTiering(KeyTable table)
+    {
+        if (!_log.Settings.RemoteStorageEnable || table.Range.To < _log.LogStartOffset || table.LogBytes <= 0)
+        {
+            return false;
+        }
+
+        return table.Range.From < _log.Segments.Active.BaseOffset && table.Range.To >= _log.Segments.Active.BaseOffset;
+    }
+
+    /// <returns>False if the index no longer has all the parts.</returns>
+    private bool TryReplaceRuns(KeyRun[] parts, KeyRun merged)
+    {
+        lock (_lock)
+        {
+            var index = Array.IndexOf(_runs, parts[0]);
+            if (index < 0 || !_runs.AsSpan(index).StartsWith(parts))
+            {
+                return false;
+            }
+
+            _runs = [.. _runs[..index], merged, .. _runs[(index + parts.Length)..]];
+            return true;
+        }
+    }
 
     /// <summary>A damaged run unloads the index. A disposed one was replaced, and needs nothing.</summary>
     private void OnUnreadable(Exception error)
@@ -296,7 +376,8 @@ public sealed class KeyIndex
             _log.Segments.Folder.ThrowIfUnusable();
             _runs = runs;
             _truncations = truncations;
-            _table = new KeyTable(runs.Length > 0 ? runs[^1].Range.To : start, _log.Environment.MonotonicMs);
+            var tableStartOffset = runs.Length > 0 ? runs[^1].Range.To : start;
+            _table = new KeyTable(tableStartOffset, _log.Environment.MonotonicMs);
         }
     }
 
@@ -307,8 +388,14 @@ public sealed class KeyIndex
         lock (_lock)
         {
             if (!IsLoaded) return;
-            if (_frozen is null) (_frozen, _table) = (_table, new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs));
-            frozen = _frozen!;
+            if (_frozen is null)
+            {
+                var nextTable = new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs);
+                _frozen = _table;
+                _table = nextTable;
+            }
+
+            frozen = _frozen;
             truncations = _truncations;
         }
         var entries = frozen.ToArray();
@@ -329,10 +416,15 @@ public sealed class KeyIndex
     private bool CatchUpInline(long end)
     {
         if (end - _table!.Range.To > MaxInlineOffsets) return false;
-        for (var bytes = 0L; _table.Range.To < end;)
+
+        var totalBytes = 0L;
+        while (_table.Range.To < end)
         {
-            if (bytes > MaxInlineBytes || _table.Count >= MaxTableEntries || ReadChunk() is not (>= 0 and var read)) return false;
-            bytes += read;
+            if (totalBytes > MaxInlineBytes || _table.Count >= MaxTableEntries) return false;
+
+            var bytesRead = ReadChunk();
+            if (bytesRead < 0) return false;
+            totalBytes += bytesRead;
         }
         return true;
     }
@@ -353,8 +445,10 @@ public sealed class KeyIndex
             return 0;
         }
         using var chunk = new PooledBytes(slice.Length);
-        chunk.Advance(slice.Read(0, chunk.Free(slice.Length)[..slice.Length]));
-        // After a truncation, the bytes may be other ones than the log has checked.
+        var bytesRead = slice.Read(0, chunk.Free(slice.Length)[..slice.Length]);
+        chunk.Advance(bytesRead);
+
+        // After a truncation, these may no longer be the bytes that the log has checked.
         if (!IsLoaded) return -1;
         Add(chunk.Span, info.Start.Position);
         return _table.Range.To > from ? chunk.Length : -1;
@@ -364,14 +458,15 @@ public sealed class KeyIndex
     {
         try
         {
-            var at = 0;
-            while (RecordBatchHeader.TryRead(batches[at..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - at)
+            var batchStart = 0;
+            while (RecordBatchHeader.TryRead(batches[batchStart..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - batchStart)
             {
                 if (header.NextOffset > _table!.Range.To)
                 {
-                    _table.Add(header, batches.Slice(at, header.SizeInBytes), position == KeyEntry.NoPosition ? position : position + at);
+                    var batchPosition = position == KeyEntry.NoPosition ? KeyEntry.NoPosition : position + batchStart;
+                    _table.Add(header, batches.Slice(batchStart, header.SizeInBytes), batchPosition);
                 }
-                at += header.SizeInBytes;
+                batchStart += header.SizeInBytes;
                 if (_table.Count >= MaxTableEntries) return;
             }
         }

@@ -12,12 +12,13 @@ internal static class KeyMerge
     {
         var end = Array.FindLastIndex(runs, run => run.Range.To <= highWatermark) + 1;
         var first = end;
-        var later = 0L;
+        var weightOfLaterRuns = 0L;
         for (var i = end - 1; i >= 0; i--)
         {
             // Empty runs count, so that they are merged too.
-            if (2 * (runs[i].Count + 1) <= later) first = i;
-            later += runs[i].Count + 1;
+            var weight = runs[i].Count + 1;
+            if (2 * weight <= weightOfLaterRuns) first = i;
+            weightOfLaterRuns += weight;
         }
         return runs[first..end];
     }
@@ -29,52 +30,100 @@ internal static class KeyMerge
         // The oldest run is the largest, so its entries pass the fewest comparisons.
         var merged = runs[^1].Scan();
         for (var i = runs.Length - 2; i >= 0; i--) merged = Merge(runs[i].Scan(), merged);
-        KeyEntry? held = null;
+
+        // Each entry is returned one step late, because only the next one shows whether compaction has removed it.
+        KeyEntry? pendingEntry = null;
         foreach (var entry in merged)
         {
             var isCleaned = entry.Offset < cleanedOffset;
-            if (entry.Offset < startOffset || (isCleaned && entry.Hash.IsAppendId)) continue;
-            if (held is { } previous && !(isCleaned && !entry.MayBeAborted && entry.Hash == previous.Hash)) yield return previous;
-            held = entry;
+            var isObsoleteAppendId = isCleaned && entry.Hash.IsAppendId;
+            if (entry.Offset < startOffset || isObsoleteAppendId) continue;
+
+            if (pendingEntry is { } previous)
+            {
+                var wasCompactedAway = isCleaned && !entry.MayBeAborted && entry.Hash == previous.Hash;
+                if (!wasCompactedAway)
+                {
+                    yield return previous;
+                }
+            }
+
+            pendingEntry = entry;
         }
-        if (held is { } last) yield return last;
+        if (pendingEntry is { } last) yield return last;
     }
 
     /// <summary>Sorts the entries of a table, and marks those of committed transactions, so that a lookup need not read their records.</summary>
     /// <param name="entries">By ascending offset.</param>
     public static void Sort(KeyEntry[] entries, Log log)
     {
-        var stable = log.LastStableOffset(log.HighWatermark);
-        var first = Array.FindIndex(entries, entry => entry.MayBeAborted);
-        if (first >= 0)
+        MarkCommittedEntries(entries, log);
+        entries.AsSpan().Sort(CompareEntries);
+    }
+
+    private static void MarkCommittedEntries(KeyEntry[] entries, Log log)
+    {
+        var lastStableOffset = log.LastStableOffset(log.HighWatermark);
+        var firstUndecided = Array.FindIndex(entries, entry => entry.MayBeAborted);
+        if (firstUndecided < 0)
         {
-            var aborted = log.AbortedTransactions(Math.Max(entries[first].Offset, log.LogStartOffset), stable)
-                .OrderBy(one => one.FirstOffset).ToList();
-            // After the list is read: retention and compaction remove aborted transactions from it.
-            var listedFrom = Math.Max(log.LogStartOffset, KeyBatches.UncompactedFrom(log));
-            var next = 0;
-            var abortedUntil = -1L;
-            foreach (ref var entry in entries.AsSpan(first))
+            return;
+        }
+
+        var fromOffset = Math.Max(entries[firstUndecided].Offset, log.LogStartOffset);
+        var aborted = log.AbortedTransactions(fromOffset, lastStableOffset)
+            .OrderBy(transaction => transaction.FirstOffset)
+            .ToList();
+
+        // Read this offset after the list, because retention and compaction remove aborted transactions from it.
+        var listIsCompleteFrom = Math.Max(log.LogStartOffset, KeyBatches.UncompactedFrom(log));
+        var nextAborted = 0;
+        var abortedUntil = -1L;
+        foreach (ref var entry in entries.AsSpan(firstUndecided))
+        {
+            while (nextAborted < aborted.Count && aborted[nextAborted].FirstOffset <= entry.Offset)
             {
-                while (next < aborted.Count && aborted[next].FirstOffset <= entry.Offset)
-                {
-                    abortedUntil = Math.Max(abortedUntil, aborted[next++].LastOffset);
-                }
-                if (entry.Offset >= listedFrom && entry.Offset < stable && entry.Offset > abortedUntil) entry = entry.AsCommitted();
+                abortedUntil = Math.Max(abortedUntil, aborted[nextAborted].LastOffset);
+                nextAborted++;
+            }
+
+            var isOutcomeKnown = entry.Offset >= listIsCompleteFrom && entry.Offset < lastStableOffset;
+            if (isOutcomeKnown && entry.Offset > abortedUntil)
+            {
+                entry = entry.AsCommitted();
             }
         }
-        entries.AsSpan().Sort(static (one, other) => one.IsBefore(other) ? -1 : other.IsBefore(one) ? 1 : 0);
+    }
+
+    private static int CompareEntries(KeyEntry left, KeyEntry right)
+    {
+        if (left.IsBefore(right))
+        {
+            return -1;
+        }
+
+        return right.IsBefore(left) ? 1 : 0;
     }
 
     private static IEnumerable<KeyEntry> Merge(IEnumerable<KeyEntry> older, IEnumerable<KeyEntry> newer)
     {
-        using var right = newer.GetEnumerator();
-        var hasRight = right.MoveNext();
-        foreach (var left in older)
+        using var newerEntries = newer.GetEnumerator();
+        var hasNewerEntry = newerEntries.MoveNext();
+        foreach (var olderEntry in older)
         {
-            for (; hasRight && right.Current.IsBefore(left); hasRight = right.MoveNext()) yield return right.Current;
-            yield return left;
+            while (hasNewerEntry && newerEntries.Current.IsBefore(olderEntry))
+            {
+                yield return newerEntries.Current;
+                hasNewerEntry = newerEntries.MoveNext();
+            }
+
+            yield return olderEntry;
         }
-        for (; hasRight; hasRight = right.MoveNext()) yield return right.Current;
+
+        while (hasNewerEntry)
+        {
+            yield return newerEntries.Current;
+            hasNewerEntry = newerEntries.MoveNext();
+        }
     }
 }

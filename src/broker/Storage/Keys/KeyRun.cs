@@ -6,8 +6,13 @@ namespace Milena.Storage;
 
 /// <summary>One immutable file of a key index: the entries of a range of offsets, sorted by hash and offset. Thread-safe.</summary>
 /// <remarks>
-/// Little-endian. Pages of 2 KiB, each with 63 entries (fewer in the last) and a CRC-32C in its last four bytes; then the first 64 bits of every
-/// <see cref="Footer.Stride"/>th page, which stay in memory; then the <see cref="Footer"/>, and a CRC-32C of those two.
+/// The file's layout, little-endian:
+/// <code>
+/// pages      2 KiB each     63 entries (fewer in the last page), and a CRC-32C in the last four bytes
+/// fences     8 bytes each   the high 64 bits of a page's first hash, once per Footer.Stride pages; kept in memory
+/// footer                    see Footer
+/// checksum   4 bytes        CRC-32C of the fences and the footer
+/// </code>
 /// <para>Reads throw <see cref="KeyRunDamagedException"/>, and <see cref="ObjectDisposedException"/> once the run is replaced.</para>
 /// </remarks>
 internal sealed class KeyRun : IDisposable
@@ -22,7 +27,10 @@ internal sealed class KeyRun : IDisposable
 
     private const int ScanPages = 32;
 
-    /// <summary>Hashes are uniform, so a guess mostly hits. Many entries of one key mislead it, and bisection takes over.</summary>
+    /// <summary>
+    /// Hashes are uniform, so interpolation search mostly finds the page at once. Many entries of one key mislead it,
+    /// so binary search takes over after this many probes.
+    /// </summary>
     private const int GuessedProbes = 3;
 
     private readonly Lock _lock = new();
@@ -57,25 +65,41 @@ internal sealed class KeyRun : IDisposable
         var tail = new byte[Math.Min(length, (MaxFences * sizeof(ulong)) + footerBytes)];
         if (tail.Length < footerBytes || file.Read(length - tail.Length, tail) < tail.Length) return null;
         var footer = MemoryMarshal.Read<Footer>(tail.AsSpan(^footerBytes));
-        var start = tail.Length - footerBytes - ((long)footer.Fences * sizeof(ulong));
-        if (footer.Format != Format || footer.TopicId != topicId || footer.Fences < 0 || start < 0) return null;
-        var trailer = tail.AsSpan((int)start);
-        if (Crc32C.Compute(trailer[..^sizeof(uint)]) != MemoryMarshal.Read<uint>(trailer[^sizeof(uint)..])) return null;
-        return new KeyRun(new LazyFile(disk, path), footer, [.. MemoryMarshal.Cast<byte, ulong>(trailer[..^footerBytes])]);
+        if (footer.Format != Format || footer.TopicId != topicId) return null;
+
+        var fencesStart = tail.Length - footerBytes - ((long)footer.Fences * sizeof(ulong));
+        if (footer.Fences < 0 || fencesStart < 0) return null;
+
+        var trailer = tail.AsSpan((int)fencesStart);
+        var storedChecksum = MemoryMarshal.Read<uint>(trailer[^sizeof(uint)..]);
+        if (Crc32C.Compute(trailer[..^sizeof(uint)]) != storedChecksum) return null;
+
+        var fences = MemoryMarshal.Cast<byte, ulong>(trailer[..^footerBytes]);
+        return new KeyRun(new LazyFile(disk, path), footer, [.. fences]);
     }
 
     /// <summary>Covers the page's place too, so that a page of another file or position is noticed.</summary>
-    public static uint ChecksumOf(ReadOnlySpan<byte> page, in KeyRange range, long index) =>
-        Crc32C.Append((uint)(index + (range.To * 0x9E3779B1L) + range.From) ^ range.LastCrc, page[..^sizeof(uint)]);
+    public static uint ChecksumOf(ReadOnlySpan<byte> page, in KeyRange range, long index)
+    {
+        const long GoldenRatioPrime = 0x9E3779B1L;
+        var seed = (uint)(index + (range.To * GoldenRatioPrime) + range.From) ^ range.LastCrc;
+        return Crc32C.Append(seed, page[..^sizeof(uint)]);
+    }
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
         if (Count == 0 || below <= Range.From) return null;
         var target = new KeyEntry(hash, below);
         Span<byte> buffer = stackalloc byte[PageBytes];
-        var entries = EntriesOf(FindPage(target, buffer), buffer);
-        var before = CountBefore(entries, target);
-        return before > 0 && entries[before - 1].Hash == hash ? entries[before - 1] : null;
+        var page = FindPage(target, buffer);
+        var entries = EntriesOf(page, buffer);
+        var index = CountBefore(entries, target) - 1;
+        if (index < 0 || entries[index].Hash != hash)
+        {
+            return null;
+        }
+
+        return entries[index];
     }
 
     /// <summary>Adds the entries of a hash from an offset on to a list, ascending, until the list has the given length.</summary>
@@ -84,7 +108,8 @@ internal sealed class KeyRun : IDisposable
         if (Count == 0 || fromOffset >= Range.To || found.Count >= maxCount) return;
         var target = new KeyEntry(hash, fromOffset);
         Span<byte> buffer = stackalloc byte[PageBytes];
-        for (var page = FindPage(target, buffer); ; Read(page, buffer))
+        var page = FindPage(target, buffer);
+        while (true)
         {
             var entries = EntriesOf(page, buffer);
             foreach (ref readonly var entry in entries[CountBefore(entries, target)..])
@@ -92,7 +117,10 @@ internal sealed class KeyRun : IDisposable
                 if (entry.Hash != hash || found.Count >= maxCount) return;
                 found.Add(entry);
             }
-            if (++page == Pages) return;
+
+            page++;
+            if (page == Pages) return;
+            Read(page, buffer);
         }
     }
 
@@ -102,8 +130,15 @@ internal sealed class KeyRun : IDisposable
         for (var index = 0L; index < Count; index++)
         {
             var (page, slot) = Math.DivRem(index, PageEntries);
-            if (slot == 0 && page % ScanPages == 0) Read(page, buffer.AsSpan(0, (int)Math.Min(ScanPages, Pages - page) * PageBytes));
-            yield return MemoryMarshal.Read<KeyEntry>(buffer.AsSpan((int)((page % ScanPages * PageBytes) + (slot * KeyEntry.Size))));
+            var pageInBuffer = page % ScanPages;
+            if (slot == 0 && pageInBuffer == 0)
+            {
+                var pagesToRead = (int)Math.Min(ScanPages, Pages - page);
+                Read(page, buffer.AsSpan(0, pagesToRead * PageBytes));
+            }
+
+            var position = (pageInBuffer * PageBytes) + (slot * KeyEntry.Size);
+            yield return MemoryMarshal.Read<KeyEntry>(buffer.AsSpan((int)position));
         }
     }
 
@@ -133,7 +168,8 @@ internal sealed class KeyRun : IDisposable
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            if (_fences[middle] < value || (includesEqual && _fences[middle] == value)) low = middle + 1;
+            var isCounted = includesEqual ? _fences[middle] <= value : _fences[middle] < value;
+            if (isCounted) low = middle + 1;
             else high = middle;
         }
         return low;
@@ -142,33 +178,39 @@ internal sealed class KeyRun : IDisposable
     /// <summary>Finds the last page that has an entry before the target, or else the first page, and leaves it in the buffer.</summary>
     private long FindPage(in KeyEntry target, Span<byte> buffer)
     {
-        var value = target.Hash.High;
-        var lowFence = Math.Max(0, CountFences(value, includesEqual: false) - 1);
-        var highFence = CountFences(value, includesEqual: true);
-        var low = lowFence * _footer.Stride;
-        var high = Math.Min(Pages, highFence * _footer.Stride) - 1;
-        double lowValue = _fences[lowFence], highValue = highFence < _fences.Length ? _fences[highFence] : ulong.MaxValue;
-        var best = low;
-        var loaded = -1L;
-        for (var probe = 0; low <= high; probe++)
+        var targetHash = target.Hash.High;
+        var lowFence = Math.Max(0, CountFences(targetHash, includesEqual: false) - 1);
+        var highFence = CountFences(targetHash, includesEqual: true);
+        var lowPage = lowFence * _footer.Stride;
+        var highPage = Math.Min(Pages, highFence * _footer.Stride) - 1;
+        double lowHash = _fences[lowFence];
+        double highHash = highFence < _fences.Length ? _fences[highFence] : ulong.MaxValue;
+        var bestPage = lowPage;
+        var loadedPage = -1L;
+        for (var probe = 0; lowPage <= highPage; probe++)
         {
-            var share = probe < GuessedProbes && highValue > lowValue ? Math.Clamp((value - lowValue) / (highValue - lowValue), 0, 1) : 0.5;
-            loaded = Math.Min(high, low + (long)(share * (high - low + 1)));
-            Read(loaded, buffer);
-            var entries = EntriesOf(loaded, buffer);
+            var fraction = 0.5;
+            if (probe < GuessedProbes && highHash > lowHash)
+            {
+                fraction = Math.Clamp((targetHash - lowHash) / (highHash - lowHash), 0, 1);
+            }
+
+            loadedPage = Math.Min(highPage, lowPage + (long)(fraction * (highPage - lowPage + 1)));
+            Read(loadedPage, buffer);
+            var entries = EntriesOf(loadedPage, buffer);
             if (!entries[0].IsBefore(target))
             {
-                high = loaded - 1;
-                highValue = entries[0].Hash.High;
+                highPage = loadedPage - 1;
+                highHash = entries[0].Hash.High;
                 continue;
             }
-            best = loaded;
+            bestPage = loadedPage;
             if (!entries[^1].IsBefore(target)) break;
-            low = loaded + 1;
-            lowValue = entries[^1].Hash.High;
+            lowPage = loadedPage + 1;
+            lowHash = entries[^1].Hash.High;
         }
-        if (loaded != best) Read(best, buffer);
-        return best;
+        if (loadedPage != bestPage) Read(bestPage, buffer);
+        return bestPage;
     }
 
     private ReadOnlySpan<KeyEntry> EntriesOf(long page, ReadOnlySpan<byte> bytes) =>

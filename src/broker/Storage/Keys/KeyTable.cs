@@ -31,12 +31,13 @@ internal sealed class KeyTable(long from, long createdMs)
     /// <summary>The value of a record's last append id header; empty if it has none.</summary>
     public static ReadOnlySpan<byte> AppendIdOf(scoped in RecordView record)
     {
-        ReadOnlySpan<byte> found = default;
-        for (var headers = record.Headers; headers.TryRead(out var name, out _, out var value);)
+        ReadOnlySpan<byte> appendId = default;
+        var headers = record.Headers;
+        while (headers.TryRead(out var name, out _, out var value))
         {
-            if (name.SequenceEqual(AppendIdHeader)) found = value;
+            if (name.SequenceEqual(AppendIdHeader)) appendId = value;
         }
-        return found;
+        return appendId;
     }
 
     /// <summary>Adds the records of the batch that follows the table's range.</summary>
@@ -44,15 +45,26 @@ internal sealed class KeyTable(long from, long createdMs)
     public void Add(in RecordBatchHeader header, ReadOnlySpan<byte> batch, int position)
     {
         using var unpacked = KeyBatches.Unpack(header, batch);
-        var reader = new RecordReader(header.IsControl ? [] : unpacked is null ? batch[RecordBatchHeader.Size..] : unpacked.Span);
+        ReadOnlySpan<byte> records = [];
+        if (!header.IsControl)
+        {
+            records = unpacked is null ? batch[RecordBatchHeader.Size..] : unpacked.Span;
+        }
+
+        var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
             if (!record.HasKey || offset < Range.To) continue;
             var hash = KeyHash.Of(record.Key);
             Add(new KeyEntry(hash, offset, record.OffsetDelta, position, batch.Length, header.IsTransactional));
-            // A conditional append is in no transaction. A restore and a failback send its records again, with a producer id.
-            if (!header.IsTransactional && AppendIdOf(record) is { IsEmpty: false } id) Add(new KeyEntry(hash.WithAppendId(id), offset));
+
+            // A conditional append is never transactional. It may have a producer id, though: a restore and a failback
+            // send its records again.
+            if (!header.IsTransactional && AppendIdOf(record) is { IsEmpty: false } appendId)
+            {
+                Add(new KeyEntry(hash.WithAppendId(appendId), offset));
+            }
         }
         if (reader.Failed) throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.");
         Range = new KeyRange(from, header.NextOffset, header.LeaderEpoch, header.Crc);
@@ -64,19 +76,22 @@ internal sealed class KeyTable(long from, long createdMs)
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
-        var at = _found != None && _entries[_found].Hash == hash && _entries[_found].Offset >= below ? _found : _last.GetValueOrDefault(hash, None);
-        while (at != None && _entries[at].Offset >= below) at = _previous[at];
-        _found = at;
-        return at == None ? null : _entries[at];
+        var canResume = _found != None && _entries[_found].Hash == hash && _entries[_found].Offset >= below;
+        var index = canResume ? _found : _last.GetValueOrDefault(hash, None);
+        while (index != None && _entries[index].Offset >= below) index = _previous[index];
+        _found = index;
+        return index == None ? null : _entries[index];
     }
 
     /// <summary>Adds the entries of a hash from an offset on to a list, ascending.</summary>
     public void Collect(KeyHash hash, long fromOffset, List<KeyEntry> found)
     {
         var first = found.Count;
-        for (var at = _last.GetValueOrDefault(hash, None); at != None && _entries[at].Offset >= fromOffset; at = _previous[at])
+        var index = _last.GetValueOrDefault(hash, None);
+        while (index != None && _entries[index].Offset >= fromOffset)
         {
-            found.Add(_entries[at]);
+            found.Add(_entries[index]);
+            index = _previous[index];
         }
         found.Reverse(first, found.Count - first);
     }
@@ -84,9 +99,11 @@ internal sealed class KeyTable(long from, long createdMs)
     /// <summary>Whether a hash has an entry from an offset on.</summary>
     public bool Has(KeyHash hash, long fromOffset, bool onlyTransactional)
     {
-        for (var at = _last.GetValueOrDefault(hash, None); at != None && _entries[at].Offset >= fromOffset; at = _previous[at])
+        var index = _last.GetValueOrDefault(hash, None);
+        while (index != None && _entries[index].Offset >= fromOffset)
         {
-            if (!onlyTransactional || _entries[at].MayBeAborted) return true;
+            if (!onlyTransactional || _entries[index].MayBeAborted) return true;
+            index = _previous[index];
         }
         return false;
     }
@@ -96,9 +113,9 @@ internal sealed class KeyTable(long from, long createdMs)
 
     private void Add(in KeyEntry entry)
     {
-        ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, entry.Hash, out var exists);
-        _previous.Add(exists ? last : None);
-        last = _entries.Count;
+        ref var lastIndex = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, entry.Hash, out var exists);
+        _previous.Add(exists ? lastIndex : None);
+        lastIndex = _entries.Count;
         _entries.Add(entry);
     }
 }
