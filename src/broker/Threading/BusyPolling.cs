@@ -2,11 +2,14 @@ using System.Diagnostics;
 
 namespace Milena.Threading;
 
-/// <summary>Waits for events, and polls for a moment before it sleeps, as long as that has mostly found one. For one thread at a time.</summary>
+/// <summary>
+/// Waits for events, and busy-polls briefly before it sleeps. Backs off when polling finds nothing. Not thread-safe.
+/// </summary>
 /// <remarks>Sleeping and waking up costs as much processor time as the polling, and delays the request too.</remarks>
 internal sealed class BusyPolling(Epoll epoll)
 {
     private const int MaxBackoffWaits = 256;
+    private const int BackoffFactor = 4;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMicroseconds(50);
 
@@ -33,7 +36,8 @@ internal sealed class BusyPolling(Epoll epoll)
             return count;
         }
 
-        _waitsUntilPolling = _backoffWaits = Math.Min((4 * _backoffWaits) + 1, MaxBackoffWaits);
+        _backoffWaits = Math.Min((BackoffFactor * _backoffWaits) + 1, MaxBackoffWaits);
+        _waitsUntilPolling = _backoffWaits;
         return epoll.Wait(blocks: true);
     }
 }

@@ -15,9 +15,7 @@ public static unsafe partial class CachedFile
     /// <summary>The kernel reads ahead in blocks of this size, and evicts in larger ones.</summary>
     private const int StretchBytes = 128 * 1024;
 
-    private static readonly bool IsAvailable = OperatingSystem.IsLinux() && Environment.Is64BitProcess
-        && NativeLibrary.TryLoad("libc", Assembly.GetExecutingAssembly(), null, out var library)
-        && NativeLibrary.TryGetExport(library, "preadv2", out _);
+    private static readonly bool IsAvailable = HasPreadv2();
 
     /// <returns>Bytes read. Fewer than requested, perhaps 0, if the rest is not cached or is past the file's end.</returns>
     public static int Read(SafeFileHandle file, long position, Span<byte> destination) => Read(file, position, destination, out _);
@@ -44,18 +42,30 @@ public static unsafe partial class CachedFile
     /// <summary>Estimates whether a range is in the page cache, by probing one byte of each block.</summary>
     public static bool Holds(SafeFileHandle file, long position, int length)
     {
-        Span<byte> span = stackalloc byte[1];
+        Span<byte> probe = stackalloc byte[1];
         for (var offset = 0; offset < length; offset += StretchBytes)
         {
-            if (Read(file, position + offset, span) == 0)
+            if (Read(file, position + offset, probe) == 0)
             {
                 return false;
             }
         }
 
-        return Read(file, position + length - 1, span) > 0;
+        return Read(file, position + length - 1, probe) > 0;
     }
 
+    private static bool HasPreadv2()
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess)
+        {
+            return false;
+        }
+
+        return NativeLibrary.TryLoad("libc", Assembly.GetExecutingAssembly(), searchPath: null, out var library)
+            && NativeLibrary.TryGetExport(library, "preadv2", out _);
+    }
+
+    /// <summary>The <c>struct iovec</c> of Linux.</summary>
     private struct Vector
     {
         public byte* Base;

@@ -48,8 +48,14 @@ internal sealed partial class Epoll
     /// <returns>The number of events, which may be 0.</returns>
     public int Wait(bool blocks)
     {
-        var count = WaitForEvents(_instance, _events, MaxEvents, blocks ? Timeout.Infinite : 0);
-        return count < 0 && Marshal.GetLastPInvokeError() == Interrupted ? 0 : ThrowIfFailed(count);
+        var timeoutMs = blocks ? Timeout.Infinite : 0;
+        var count = WaitForEvents(_instance, _events, MaxEvents, timeoutMs);
+        if (count < 0 && Marshal.GetLastPInvokeError() == Interrupted)
+        {
+            return 0;
+        }
+
+        return ThrowIfFailed(count);
     }
 
     public (long Id, uint Events) EventAt(int index)

@@ -24,7 +24,10 @@ public sealed class EventLoop : SynchronizationContext
     private long _lastWatchId;
     private bool _isPolling;
 
-    /// <summary>Odd while a work item runs, and before the first thread. The thread that makes it even owns the loop.</summary>
+    /// <summary>
+    /// Odd while a work item runs, and until the loop has its first thread. The thread that makes it even owns the
+    /// loop, so another thread can take over while a work item blocks.
+    /// </summary>
     private long _turnNumber = 1;
 
     private EventLoop() => _polling = new BusyPolling(_epoll);
@@ -43,7 +46,8 @@ public sealed class EventLoop : SynchronizationContext
         lock (Creating)
         {
             _nextIndex = (_nextIndex + 1) % Loops.Length;
-            return Loops[_nextIndex] ??= Start();
+            Loops[_nextIndex] ??= Start();
+            return Loops[_nextIndex]!;
         }
     }
 
@@ -51,7 +55,8 @@ public sealed class EventLoop : SynchronizationContext
     public static void HandOff()
     {
         var turn = _turnOfThread;
-        if (turn.Loop?.CurrentTurn == turn && LoopThreads.HasCapacity) LoopThreads.Offer(turn);
+        var ownsLoop = turn.Loop is not null && turn.Loop.CurrentTurn == turn;
+        if (ownsLoop && LoopThreads.HasCapacity) LoopThreads.Offer(turn);
     }
 
     /// <summary>Starts an asynchronous method on this loop. It continues there after each <c>await</c>.</summary>
@@ -132,8 +137,8 @@ public sealed class EventLoop : SynchronizationContext
     {
         _work.Enqueue(item);
         if (!Volatile.Read(ref _isPolling)) return;
-        var isFirst = Interlocked.Exchange(ref _isPolling, false);
-        if (isFirst) _epoll.Wake();
+        var wasPolling = Interlocked.Exchange(ref _isPolling, false);
+        if (wasPolling) _epoll.Wake();
     }
 
     private void Poll()

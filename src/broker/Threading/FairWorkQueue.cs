@@ -17,12 +17,16 @@ public sealed class FairWorkQueue(Action<IThreadPoolWorkItem> queueInPool) : ITh
     public void Queue(IThreadPoolWorkItem work)
     {
         _work.Enqueue(work);
-        if (Interlocked.Increment(ref _waiting) <= MaxInPool) queueInPool(this);
+        var waitingCount = Interlocked.Increment(ref _waiting);
+        if (waitingCount <= MaxInPool) queueInPool(this);
     }
 
     void IThreadPoolWorkItem.Execute()
     {
-        if (Interlocked.Decrement(ref _waiting) >= MaxInPool) queueInPool(this);
+        // Pass this place in the pool's queue on to an item that has none, before running work that may block.
+        var waitingCount = Interlocked.Decrement(ref _waiting);
+        if (waitingCount >= MaxInPool) queueInPool(this);
+
         if (_work.TryDequeue(out var work)) work.Execute();
     }
 }

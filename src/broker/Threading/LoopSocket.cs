@@ -25,9 +25,9 @@ public sealed class LoopSocket(Socket socket, EventLoop loop) : IDisposable
                 return 0;
             }
 
-            var read = socket.Receive(destination.Span, SocketFlags.None, out var error);
-            _isDrained = read < destination.Length;
-            if (error == SocketError.Success) return read;
+            var bytesReceived = socket.Receive(destination.Span, SocketFlags.None, out var error);
+            _isDrained = bytesReceived < destination.Length;
+            if (error == SocketError.Success) return bytesReceived;
             if (error != SocketError.WouldBlock) throw new SocketException((int)error);
         }
     }
@@ -37,8 +37,8 @@ public sealed class LoopSocket(Socket socket, EventLoop loop) : IDisposable
     {
         while (true)
         {
-            var sent = socket.Send(bytes.Span, SocketFlags.None, out var error);
-            if (error == SocketError.Success) return sent;
+            var bytesSent = socket.Send(bytes.Span, SocketFlags.None, out var error);
+            if (error == SocketError.Success) return bytesSent;
             if (error != SocketError.WouldBlock) throw new SocketException((int)error);
             await _watch.WhenWritableAsync();
         }

@@ -54,8 +54,8 @@ internal static class LoopThreads
     {
         lock (Offered)
         {
-            var isNeeded = true;
-            while (Offered.Count == 0 && isNeeded) isNeeded = Monitor.Wait(Offered, IdleTimeout);
+            var wasPulsed = true;
+            while (Offered.Count == 0 && wasPulsed) wasPulsed = Monitor.Wait(Offered, IdleTimeout);
             _idle--;
             if (Offered.TryDequeue(out turn)) return true;
             _count--;

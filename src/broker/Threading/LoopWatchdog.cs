@@ -28,8 +28,8 @@ internal static class LoopWatchdog
     public static void Resume()
     {
         if (!Volatile.Read(ref _isPaused)) return;
-        var isFirst = Interlocked.Exchange(ref _isPaused, false);
-        if (isFirst) Resumed.Set();
+        var wasPaused = Interlocked.Exchange(ref _isPaused, false);
+        if (wasPaused) Resumed.Set();
     }
 
     private static void Run()
@@ -55,12 +55,20 @@ internal static class LoopWatchdog
         {
             for (var i = 0; i < Seen.Count; i++)
             {
-                var turn = Seen[i].Turn.Loop!.CurrentTurn;
-                var hasMoved = turn != Seen[i].Turn;
-                var checks = hasMoved || !turn.IsWork ? 0 : Seen[i].Checks + 1;
-                if (checks >= (LoopThreads.HasCapacity ? 1 : ChecksWithoutCapacity)) LoopThreads.Offer(turn);
+                var previous = Seen[i];
+                var turn = previous.Turn.Loop!.CurrentTurn;
+                var hasMoved = turn != previous.Turn;
+                var isStalled = turn.IsWork && !hasMoved;
+                var stalledChecks = isStalled ? previous.Checks + 1 : 0;
+
+                var checksUntilHandOff = LoopThreads.HasCapacity ? 1 : ChecksWithoutCapacity;
+                if (stalledChecks >= checksUntilHandOff)
+                {
+                    LoopThreads.Offer(turn);
+                }
+
                 isBusy |= turn.IsWork || hasMoved;
-                Seen[i] = (turn, checks);
+                Seen[i] = (turn, stalledChecks);
             }
         }
 

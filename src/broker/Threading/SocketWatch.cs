@@ -49,14 +49,14 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
 
         public void Set()
         {
-            var before = Interlocked.Exchange(ref _state, State.Set);
-            if (before == State.Awaited) _core.SetResult(true);
+            var previousState = Interlocked.Exchange(ref _state, State.Set);
+            if (previousState == State.Awaited) _core.SetResult(true);
         }
 
         public ValueTask WaitAsync()
         {
-            var before = Interlocked.CompareExchange(ref _state, State.Awaited, State.Clear);
-            if (before == State.Clear) return new ValueTask(this, _core.Version);
+            var previousState = Interlocked.CompareExchange(ref _state, State.Awaited, State.Clear);
+            if (previousState == State.Clear) return new ValueTask(this, _core.Version);
             Interlocked.Exchange(ref _state, State.Clear);
             return ValueTask.CompletedTask;
         }
