@@ -12,9 +12,12 @@ public sealed class BucketTierStore(Bucket bucket) : ITierStore
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => ListAsync(prefix, () => { }, cancellation);
 
-    public async Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation) =>
-        [.. (await bucket.ListAsync(prefix, responded, cancellation).ConfigureAwait(false))
-            .Select(listedObject => new StoredObject(listedObject.Name, listedObject.Size))];
+    public async Task<IReadOnlyList<StoredObject>> ListAsync(
+        string prefix, Action responded, CancellationToken cancellation)
+    {
+        var listedObjects = await bucket.ListAsync(prefix, responded, cancellation).ConfigureAwait(false);
+        return [.. listedObjects.Select(listedObject => new StoredObject(listedObject.Name, listedObject.Size))];
+    }
 
     public Task DeleteAsync(string name, CancellationToken cancellation) => bucket.DeleteAsync(name, cancellation);
 

@@ -17,28 +17,24 @@ public sealed class FolderTierStore(string root) : ITierStore
         var path = PathOf(name);
         var folder = Path.GetDirectoryName(path)!;
         Directory.CreateDirectory(folder);
-        var unfinished = $"{path}.{Guid.NewGuid():N}{Unfinished}";
+        var partialPath = $"{path}.{Guid.NewGuid():N}{Unfinished}";
         try
         {
-            await using (var file = new FileStream(unfinished, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
+            await using (var file = new FileStream(partialPath, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
             {
                 await content.CopyToAsync(file, cancellation).ConfigureAwait(false);
                 DiskSync.SyncFile(file);
             }
 
-            File.Move(unfinished, path, overwrite: true);
+            File.Move(partialPath, path, overwrite: true);
         }
         catch
         {
-            File.Delete(unfinished);
+            File.Delete(partialPath);
             throw;
         }
 
-        // Sync the parent folders too, because a new folder's name is stored in its parent. The root of a drive or share has none.
-        for (var at = folder; at is not null && at.Length >= _root.Length; at = Path.GetDirectoryName(at))
-        {
-            PhysicalDisk.Instance.SyncFolder(at);
-        }
+        SyncFolderAndParents(folder);
     }
 
     public async Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation)
@@ -48,60 +44,81 @@ public sealed class FolderTierStore(string root) : ITierStore
         return await file.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
     }
 
-    public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => Task.Run<IReadOnlyList<StoredObject>>(
-        () =>
-        {
-            CheckRoot();
-            try
-            {
-                return
-                [
-                    .. new DirectoryInfo(PathOf(prefix)).EnumerateFiles("*", SearchOption.AllDirectories)
-                        .Select(file => new StoredObject(Path.GetRelativePath(_root, file.FullName).Replace('\\', '/'), file.Length)),
-                ];
-            }
-            catch (DirectoryNotFoundException)
-            {
-                // Nothing is stored under this prefix yet. Directory.Exists is not used, because it also returns false for a folder that is
-                // temporarily unreadable.
-                CheckRoot();
-                return [];
-            }
-        },
-        cancellation);
+    public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
+        Task.Run(() => ListObjects(prefix), cancellation);
 
-    public Task DeleteAsync(string name, CancellationToken cancellation) => Task.Run(
-        () =>
-        {
-            var path = PathOf(name);
-            var folder = Path.GetDirectoryName(path)!;
-            try
-            {
-                File.Delete(path);
-            }
-            catch (DirectoryNotFoundException)
-            {
-                CheckRoot();
-                return;
-            }
-
-            try
-            {
-                for (; folder.Length > _root.Length && !Directory.EnumerateFileSystemEntries(folder).Any(); folder = Path.GetDirectoryName(folder)!)
-                {
-                    Directory.Delete(folder);
-                }
-            }
-            catch (DirectoryNotFoundException)
-            {
-                // The folder's last two objects were deleted concurrently, and the other request removes the empty folders.
-                CheckRoot();
-            }
-        },
-        cancellation);
+    public Task DeleteAsync(string name, CancellationToken cancellation) =>
+        Task.Run(() => DeleteObject(name), cancellation);
 
     public void Dispose()
     {
+    }
+
+    // A new folder's name is stored in its parent. The root of a drive or share has no parent.
+    private void SyncFolderAndParents(string? folder)
+    {
+        while (folder is not null && folder.Length >= _root.Length)
+        {
+            PhysicalDisk.Instance.SyncFolder(folder);
+            folder = Path.GetDirectoryName(folder);
+        }
+    }
+
+    private IReadOnlyList<StoredObject> ListObjects(string prefix)
+    {
+        CheckRoot();
+        try
+        {
+            var files = new DirectoryInfo(PathOf(prefix)).EnumerateFiles("*", SearchOption.AllDirectories);
+            return [.. files.Select(ToStoredObject)];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // Nothing is stored under this prefix yet. Directory.Exists is not used, because it also returns false for
+            // a folder that is temporarily unreadable.
+            CheckRoot();
+            return [];
+        }
+    }
+
+    private StoredObject ToStoredObject(FileInfo file)
+    {
+        var name = Path.GetRelativePath(_root, file.FullName).Replace('\\', '/');
+        return new StoredObject(name, file.Length);
+    }
+
+    private void DeleteObject(string name)
+    {
+        var path = PathOf(name);
+        var folder = Path.GetDirectoryName(path)!;
+        try
+        {
+            File.Delete(path);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            CheckRoot();
+            return;
+        }
+
+        DeleteEmptyFolderAndParents(folder);
+    }
+
+    private void DeleteEmptyFolderAndParents(string folder)
+    {
+        try
+        {
+            while (folder.Length > _root.Length && !Directory.EnumerateFileSystemEntries(folder).Any())
+            {
+                Directory.Delete(folder);
+                folder = Path.GetDirectoryName(folder)!;
+            }
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // The folder's last two objects were deleted concurrently, and the other request removes the empty folders.
+            CheckRoot();
+        }
     }
 
     private FileStream Open(string name)

@@ -13,9 +13,22 @@ public readonly record struct TierChunk(long FirstOffset, int Position, int Leng
 
 /// <summary>What is needed to read an object: its chunks, and the aborted transactions that have records in it.</summary>
 /// <remarks>
-/// Big-endian: int16 version 0, int32 number of chunks, int32 number of transactions; for each chunk int64 first offset, int32 position, int32
-/// length, int64 timestamp, uint32 CRC; for each transaction int64 producer id, first offset, last offset, last stable offset; at last uint32
-/// CRC-32C of all before.
+/// Big-endian:
+/// <code>
+/// header             byte  0   int16    version, 0
+///                    byte  2   int32    number of chunks
+///                    byte  6   int32    number of transactions
+/// each chunk         byte  0   int64    first offset
+///                    byte  8   int32    position
+///                    byte 12   int32    length
+///                    byte 16   int64    timestamp
+///                    byte 24   uint32   CRC-32C of the chunk
+/// each transaction   byte  0   int64    producer id
+///                    byte  8   int64    first offset
+///                    byte 16   int64    last offset
+///                    byte 24   int64    last stable offset
+/// trailer            byte  0   uint32   CRC-32C of all bytes before
+/// </code>
 /// </remarks>
 public sealed class TierIndex
 {
@@ -48,46 +61,66 @@ public sealed class TierIndex
         var chunks = new List<TierChunk>();
         var buffer = new byte[ChunkBytes];
         lastEpoch = -1;
-        for (var position = 0; position < slice.Length;)
+        var position = 0;
+        while (position < slice.Length)
         {
-            var read = slice.Read(position, buffer);
-            var used = 0;
-            var timestamp = -1L;
-            var first = -1L;
-            while (RecordBatchHeader.TryRead(buffer.AsSpan(used, read - used), out var header) == ErrorCode.None && used + header.SizeInBytes <= read)
+            var bytesRead = slice.Read(position, buffer);
+            var bytes = buffer.AsSpan(0, bytesRead);
+            if (TryCreateChunk(bytes, position, ref lastEpoch) is { } chunk)
             {
-                if (RecordBatchHeader.ComputeCrc(buffer.AsSpan(used, header.SizeInBytes)) != header.Crc)
-                {
-                    // Never copy a damaged batch: followers delete copied segments, and a follower may have the only intact batch.
-                    throw new InvalidDataException(
-                        $"The batch at offset {header.BaseOffset} is damaged on this disk, and is not copied: "
-                        + "let another replica lead the partition.");
-                }
-
-                first = used == 0 ? header.BaseOffset : first;
-                timestamp = Math.Max(timestamp, header.MaxTimestamp);
-                lastEpoch = header.LeaderEpoch;
-                used += header.SizeInBytes;
-            }
-
-            if (used == 0)
-            {
-                // The batch is larger than the buffer, or these bytes are not a batch.
-                if (RecordBatchHeader.TryRead(buffer.AsSpan(0, read), out var large) != ErrorCode.None
-                    || large.SizeInBytes > slice.Length - position || large.SizeInBytes <= buffer.Length)
-                {
-                    throw new InvalidDataException($"There is no whole batch at position {position} of {slice.Length}.");
-                }
-
-                buffer = new byte[large.SizeInBytes];
+                chunks.Add(chunk);
+                position += chunk.Length;
                 continue;
             }
 
-            chunks.Add(new TierChunk(first, position, used, timestamp, Crc32C.Compute(buffer.AsSpan(0, used))));
-            position += used;
+            var isBatchLargerThanBuffer = RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None
+                && header.SizeInBytes <= slice.Length - position
+                && header.SizeInBytes > buffer.Length;
+            if (!isBatchLargerThanBuffer)
+            {
+                throw new InvalidDataException($"There is no whole batch at position {position} of {slice.Length}.");
+            }
+
+            buffer = new byte[header.SizeInBytes];
         }
 
         return new TierIndex([.. chunks], aborted);
+    }
+
+    /// <summary>Verifies the whole batches at the start of the bytes, and describes them as one chunk.</summary>
+    /// <returns>Null if the bytes do not begin with a whole batch.</returns>
+    private static TierChunk? TryCreateChunk(ReadOnlySpan<byte> bytes, int position, ref int lastEpoch)
+    {
+        var length = 0;
+        var maxTimestamp = -1L;
+        var firstOffset = -1L;
+        while (RecordBatchHeader.TryRead(bytes[length..], out var header) == ErrorCode.None
+            && length + header.SizeInBytes <= bytes.Length)
+        {
+            if (RecordBatchHeader.ComputeCrc(bytes.Slice(length, header.SizeInBytes)) != header.Crc)
+            {
+                // Never copy a damaged batch: followers delete copied segments, and may have the only intact batch.
+                throw new InvalidDataException(
+                    $"The batch at offset {header.BaseOffset} is damaged on this disk, and is not copied: "
+                    + "let another replica lead the partition.");
+            }
+
+            if (length == 0)
+            {
+                firstOffset = header.BaseOffset;
+            }
+
+            maxTimestamp = Math.Max(maxTimestamp, header.MaxTimestamp);
+            lastEpoch = header.LeaderEpoch;
+            length += header.SizeInBytes;
+        }
+
+        if (length == 0)
+        {
+            return null;
+        }
+
+        return new TierChunk(firstOffset, position, length, maxTimestamp, Crc32C.Compute(bytes[..length]));
     }
 
     /// <summary>The index of the chunk that holds an offset; 0 if the offset is below all chunks.</summary>
@@ -116,27 +149,27 @@ public sealed class TierIndex
         BinaryPrimitives.WriteInt16BigEndian(bytes, Version);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(2), _chunks.Length);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(6), Aborted.Length);
-        var at = bytes.AsSpan(HeaderBytes);
+        var rest = bytes.AsSpan(HeaderBytes);
         foreach (var chunk in _chunks)
         {
-            BinaryPrimitives.WriteInt64BigEndian(at, chunk.FirstOffset);
-            BinaryPrimitives.WriteInt32BigEndian(at[8..], chunk.Position);
-            BinaryPrimitives.WriteInt32BigEndian(at[12..], chunk.Length);
-            BinaryPrimitives.WriteInt64BigEndian(at[16..], chunk.Timestamp);
-            BinaryPrimitives.WriteUInt32BigEndian(at[24..], chunk.Crc);
-            at = at[ChunkEntryBytes..];
+            BinaryPrimitives.WriteInt64BigEndian(rest, chunk.FirstOffset);
+            BinaryPrimitives.WriteInt32BigEndian(rest[8..], chunk.Position);
+            BinaryPrimitives.WriteInt32BigEndian(rest[12..], chunk.Length);
+            BinaryPrimitives.WriteInt64BigEndian(rest[16..], chunk.Timestamp);
+            BinaryPrimitives.WriteUInt32BigEndian(rest[24..], chunk.Crc);
+            rest = rest[ChunkEntryBytes..];
         }
 
         foreach (var aborted in Aborted)
         {
-            BinaryPrimitives.WriteInt64BigEndian(at, aborted.ProducerId);
-            BinaryPrimitives.WriteInt64BigEndian(at[8..], aborted.FirstOffset);
-            BinaryPrimitives.WriteInt64BigEndian(at[16..], aborted.LastOffset);
-            BinaryPrimitives.WriteInt64BigEndian(at[24..], aborted.LastStableOffset);
-            at = at[TransactionBytes..];
+            BinaryPrimitives.WriteInt64BigEndian(rest, aborted.ProducerId);
+            BinaryPrimitives.WriteInt64BigEndian(rest[8..], aborted.FirstOffset);
+            BinaryPrimitives.WriteInt64BigEndian(rest[16..], aborted.LastOffset);
+            BinaryPrimitives.WriteInt64BigEndian(rest[24..], aborted.LastStableOffset);
+            rest = rest[TransactionBytes..];
         }
 
-        BinaryPrimitives.WriteUInt32BigEndian(at, Crc32C.Compute(bytes.AsSpan(0, bytes.Length - CrcBytes)));
+        BinaryPrimitives.WriteUInt32BigEndian(rest, Crc32C.Compute(bytes.AsSpan(0, bytes.Length - CrcBytes)));
         return bytes;
     }
 
@@ -156,24 +189,26 @@ public sealed class TierIndex
 
         var chunks = new TierChunk[BinaryPrimitives.ReadInt32BigEndian(bytes[2..])];
         var aborted = new AbortedTransaction[BinaryPrimitives.ReadInt32BigEndian(bytes[6..])];
-        var at = bytes[HeaderBytes..];
-        for (var i = 0; i < chunks.Length; i++, at = at[ChunkEntryBytes..])
+        var rest = bytes[HeaderBytes..];
+        for (var i = 0; i < chunks.Length; i++)
         {
             chunks[i] = new TierChunk(
-                BinaryPrimitives.ReadInt64BigEndian(at),
-                BinaryPrimitives.ReadInt32BigEndian(at[8..]),
-                BinaryPrimitives.ReadInt32BigEndian(at[12..]),
-                BinaryPrimitives.ReadInt64BigEndian(at[16..]),
-                BinaryPrimitives.ReadUInt32BigEndian(at[24..]));
+                FirstOffset: BinaryPrimitives.ReadInt64BigEndian(rest),
+                Position: BinaryPrimitives.ReadInt32BigEndian(rest[8..]),
+                Length: BinaryPrimitives.ReadInt32BigEndian(rest[12..]),
+                Timestamp: BinaryPrimitives.ReadInt64BigEndian(rest[16..]),
+                Crc: BinaryPrimitives.ReadUInt32BigEndian(rest[24..]));
+            rest = rest[ChunkEntryBytes..];
         }
 
-        for (var i = 0; i < aborted.Length; i++, at = at[TransactionBytes..])
+        for (var i = 0; i < aborted.Length; i++)
         {
             aborted[i] = new AbortedTransaction(
-                BinaryPrimitives.ReadInt64BigEndian(at),
-                BinaryPrimitives.ReadInt64BigEndian(at[8..]),
-                BinaryPrimitives.ReadInt64BigEndian(at[16..]),
-                BinaryPrimitives.ReadInt64BigEndian(at[24..]));
+                ProducerId: BinaryPrimitives.ReadInt64BigEndian(rest),
+                FirstOffset: BinaryPrimitives.ReadInt64BigEndian(rest[8..]),
+                LastOffset: BinaryPrimitives.ReadInt64BigEndian(rest[16..]),
+                LastStableOffset: BinaryPrimitives.ReadInt64BigEndian(rest[24..]));
+            rest = rest[TransactionBytes..];
         }
 
         return new TierIndex(chunks, [.. aborted]);

@@ -26,7 +26,8 @@ public sealed class TierMap
         _runs = new long[parts.Length];
         for (var i = 0; i < parts.Length; i++)
         {
-            _runs[i] = i > 0 && parts[i - 1].To == parts[i].From ? _runs[i - 1] : parts[i].From;
+            var continuesRun = i > 0 && parts[i - 1].To == parts[i].From;
+            _runs[i] = continuesRun ? _runs[i - 1] : parts[i].From;
         }
     }
 
@@ -38,11 +39,14 @@ public sealed class TierMap
     public static TierMap Of(IEnumerable<TierObject> objects, params IReadOnlyList<TierStart> starts)
     {
         var parts = new List<TierPart>();
-        foreach (var tierObject in objects.OrderBy(tierObject => tierObject.LeaderEpoch).ThenBy(tierObject => tierObject.Start)
-            .ThenBy(tierObject => tierObject.End).ThenBy(tierObject => tierObject.Timestamp))
+        var oldestLeaderFirst = objects
+            .OrderBy(tierObject => tierObject.LeaderEpoch)
+            .ThenBy(tierObject => tierObject.Start)
+            .ThenBy(tierObject => tierObject.End)
+            .ThenBy(tierObject => tierObject.Timestamp);
+        foreach (var tierObject in oldestLeaderFirst)
         {
-            var from = starts.Where(start => start.LeaderEpoch >= tierObject.LeaderEpoch).Select(start => start.Offset)
-                .Append(tierObject.Start).Max();
+            var from = FindFirstUndeletedOffset(tierObject, starts);
             if (from < tierObject.End)
             {
                 Overlay(parts, new TierPart(from, tierObject.End, tierObject));
@@ -67,38 +71,56 @@ public sealed class TierMap
     public TierPart? Find(long offset)
     {
         var index = FirstEndingAfter(_parts, offset);
-        return index < _parts.Length && _parts[index].From <= offset ? _parts[index] : null;
+        var holdsOffset = index < _parts.Length && _parts[index].From <= offset;
+        return holdsOffset ? _parts[index] : null;
     }
 
     /// <summary>The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the local log.</summary>
     public long StartBelow(long localStart)
     {
         var index = FirstEndingAfter(_parts, localStart - 1);
-        return index < _parts.Length && _parts[index].From < localStart ? _runs[index] : localStart;
+        var reachesLocalLog = index < _parts.Length && _parts[index].From < localStart;
+        return reachesLocalLog ? _runs[index] : localStart;
+    }
+
+    private static long FindFirstUndeletedOffset(TierObject tierObject, IReadOnlyList<TierStart> starts)
+    {
+        var offset = tierObject.Start;
+        foreach (var start in starts)
+        {
+            if (start.LeaderEpoch >= tierObject.LeaderEpoch)
+            {
+                offset = Math.Max(offset, start.Offset);
+            }
+        }
+
+        return offset;
     }
 
     /// <summary>Adds a part, which replaces the overlapping ranges of the existing parts.</summary>
     private static void Overlay(List<TierPart> parts, TierPart added)
     {
-        var first = FirstEndingAfter(parts, added.From);
-        var last = first;
+        var overlapStart = FirstEndingAfter(parts, added.From);
+        var overlapEnd = overlapStart;
+
+        // At most three: the head of the first overlapped part, the new part, and the tail of the last overlapped one.
         var replacements = new List<TierPart>(3);
-        for (; last < parts.Count && parts[last].From < added.To; last++)
+        for (; overlapEnd < parts.Count && parts[overlapEnd].From < added.To; overlapEnd++)
         {
-            if (parts[last].From < added.From)
+            if (parts[overlapEnd].From < added.From)
             {
-                replacements.Add(parts[last] with { To = added.From });
+                replacements.Add(parts[overlapEnd] with { To = added.From });
             }
         }
 
         replacements.Add(added);
-        if (last > first && parts[last - 1].To > added.To)
+        if (overlapEnd > overlapStart && parts[overlapEnd - 1].To > added.To)
         {
-            replacements.Add(parts[last - 1] with { From = added.To });
+            replacements.Add(parts[overlapEnd - 1] with { From = added.To });
         }
 
-        parts.RemoveRange(first, last - first);
-        parts.InsertRange(first, replacements);
+        parts.RemoveRange(overlapStart, overlapEnd - overlapStart);
+        parts.InsertRange(overlapStart, replacements);
     }
 
     /// <summary>The index of the first part whose end is above an offset.</summary>

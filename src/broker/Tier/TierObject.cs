@@ -15,6 +15,7 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
 {
     private const string RecordsSuffix = ".log";
     private const string IndexSuffix = ".index";
+    private const int NameFields = 6;
 
     /// <summary>The folder of all partitions of a topic.</summary>
     public static string FolderOf(Guid topicId) => $"{topicId:N}/";
@@ -32,16 +33,20 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
     public static IEnumerable<TierObject> In(string folder, IReadOnlyList<StoredObject> stored)
     {
         var sizes = stored.ToDictionary(storedObject => storedObject.Name, storedObject => storedObject.Size);
-        return sizes.Keys.Where(name => name.EndsWith(IndexSuffix, StringComparison.Ordinal))
-            .Select(name => TryParse(folder, name)).OfType<TierObject>()
-            .Where(tierObject => sizes.TryGetValue(tierObject.RecordsName(folder), out var size) && size == tierObject.Bytes);
+        var indexNames = sizes.Keys.Where(name => name.EndsWith(IndexSuffix, StringComparison.Ordinal));
+        var indexedObjects = indexNames.Select(name => TryParse(folder, name)).OfType<TierObject>();
+        return indexedObjects.Where(HasCompleteRecords);
+
+        bool HasCompleteRecords(TierObject tierObject) =>
+            sizes.TryGetValue(tierObject.RecordsName(folder), out var size) && size == tierObject.Bytes;
     }
 
     /// <param name="name">The name of the records, of the index, or of an unfinished upload of either.</param>
     public static TierObject? TryParse(string folder, string name)
     {
-        var parts = name[folder.Length..].Split('.')[0].Split('_');
-        var numbers = new long[6];
+        var nameWithoutSuffixes = name[folder.Length..].Split('.')[0];
+        var parts = nameWithoutSuffixes.Split('_');
+        var numbers = new long[NameFields];
         if (parts.Length != numbers.Length)
         {
             return null;
@@ -55,6 +60,13 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
             }
         }
 
-        return numbers[0] < numbers[1] ? new TierObject(numbers[0], numbers[1], (int)numbers[2], (int)numbers[3], numbers[4], numbers[5]) : null;
+        var tierObject = new TierObject(
+            Start: numbers[0],
+            End: numbers[1],
+            LeaderEpoch: (int)numbers[2],
+            LastEpoch: (int)numbers[3],
+            Timestamp: numbers[4],
+            Bytes: numbers[5]);
+        return tierObject.Start < tierObject.End ? tierObject : null;
     }
 }

@@ -17,7 +17,10 @@ public sealed record TierStart(long Offset, int LeaderEpoch)
 
     public static IEnumerable<TierStart> In(string folder, IReadOnlyList<StoredObject> stored)
     {
-        foreach (var name in stored.Select(storedObject => storedObject.Name).Where(name => name.EndsWith(Suffix, StringComparison.Ordinal)))
+        var markNames = stored
+            .Select(storedObject => storedObject.Name)
+            .Where(name => name.EndsWith(Suffix, StringComparison.Ordinal));
+        foreach (var name in markNames)
         {
             if (name[folder.Length..^Suffix.Length].Split('_') is [var offsetText, var epochText]
                 && long.TryParse(offsetText, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)

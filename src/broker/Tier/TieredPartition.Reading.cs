@@ -15,6 +15,14 @@ public readonly record struct TierRecords(ReadOnlyMemory<byte> Records, Immutabl
 
 public sealed partial class TieredPartition
 {
+    private const int ChunksAhead = 4;
+
+    /// <summary>The size of the first read of an index, which is enough for most.</summary>
+    private const int IndexBytes = 64 << 10;
+
+    /// <summary>The records are still being read from the store, or the first batch does not fit.</summary>
+    private static TierRecords NoRecordsYet => new(Records: default, Aborted: [], IsBehind: false);
+
     /// <summary>The records from an offset on that are below the start of the local log. Never blocks.</summary>
     /// <returns>Null if the offset is below the store's range.</returns>
     public TierRecords? Read(long offset, long localStart, int maxBytes, bool atLeastOneBatch)
@@ -28,35 +36,50 @@ public sealed partial class TieredPartition
         while (offset < localStart && map.Find(offset) is { } part)
         {
             var end = Math.Min(part.To, localStart);
-            if (FindIndex(part.Object) is not { } index)
+            if (ReadFromObject(part.Object, offset, end, maxBytes, atLeastOneBatch) is { } records)
             {
-                return new TierRecords(default, [], IsBehind: false);
-            }
-
-            for (var at = index.Find(offset); at < index.Chunks.Count && index.Chunks[at].FirstOffset < end; at++)
-            {
-                if (FindChunks(part.Object, index, at, 1) is not { } chunk)
-                {
-                    return new TierRecords(default, [], IsBehind: false);
-                }
-
-                if (Cut(chunk, offset, end, maxBytes, atLeastOneBatch, out var next) is { } records)
-                {
-                    if (records.IsEmpty)
-                    {
-                        return new TierRecords(default, [], IsBehind: false);
-                    }
-
-                    ReadAhead(part.Object, index, at);
-                    return new TierRecords(
-                        records, [.. index.Aborted.Where(aborted => aborted.FirstOffset < next && aborted.LastOffset >= offset)], IsBehind: false);
-                }
+                return records;
             }
 
             offset = part.To;
         }
 
-        return new TierRecords(default, [], IsBehind: true);
+        return new TierRecords(Records: default, Aborted: [], IsBehind: true);
+    }
+
+    /// <returns>Null if the object has no batch between the two offsets.</returns>
+    private TierRecords? ReadFromObject(
+        TierObject tierObject, long offset, long endOffset, int maxBytes, bool atLeastOneBatch)
+    {
+        if (FindIndex(tierObject) is not { } index)
+        {
+            return NoRecordsYet;
+        }
+
+        for (var i = index.Find(offset); i < index.Chunks.Count && index.Chunks[i].FirstOffset < endOffset; i++)
+        {
+            if (FindChunks(tierObject, index, i, count: 1) is not { } chunk)
+            {
+                return NoRecordsYet;
+            }
+
+            if (Cut(chunk, offset, endOffset, maxBytes, atLeastOneBatch, out var nextOffset) is not { } records)
+            {
+                continue;
+            }
+
+            if (records.IsEmpty)
+            {
+                return NoRecordsYet;
+            }
+
+            ReadAhead(tierObject, index, i);
+            var aborted = index.Aborted.Where(
+                transaction => transaction.FirstOffset < nextOffset && transaction.LastOffset >= offset);
+            return new TierRecords(records, [.. aborted], IsBehind: false);
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -64,15 +87,14 @@ public sealed partial class TieredPartition
     /// </summary>
     public async Task<TimestampOffset> FindByTimestampAsync(long timestampMs, long localStart, CancellationToken cancellation)
     {
-        var map = Map;
-        var start = map.StartBelow(localStart);
-        foreach (var part in map.Parts.Where(part => part.From >= start && part.From < localStart && part.Object.Timestamp >= timestampMs))
+        foreach (var part in GetReadableParts(localStart).Where(part => part.Object.Timestamp >= timestampMs))
         {
             var index = await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
             foreach (var chunk in index.Chunks.Where(chunk => chunk.Timestamp >= timestampMs))
             {
                 var bytes = await ReadChunkAsync(part.Object.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
-                if (FindIn(bytes, part.From, timestampMs) is { IsFound: true } found && found.Offset < Math.Min(part.To, localStart))
+                var found = FindIn(bytes, part.From, timestampMs);
+                if (found.IsFound && found.Offset < Math.Min(part.To, localStart))
                 {
                     return found;
                 }
@@ -83,21 +105,28 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>The largest timestamp of the records below the start of the local log; -1 if there are none.</summary>
-    public long LatestTimestamp(long localStart)
+    public long LatestTimestamp(long localStart) =>
+        GetReadableParts(localStart).Select(part => part.Object.Timestamp).DefaultIfEmpty(-1).Max();
+
+    /// <summary>The parts that lead up to the start of the local log without a gap.</summary>
+    private IEnumerable<TierPart> GetReadableParts(long localStart)
     {
         var map = Map;
         var start = map.StartBelow(localStart);
-        return map.Parts.Where(part => part.From >= start && part.From < localStart).Select(part => part.Object.Timestamp).DefaultIfEmpty(-1).Max();
+        return map.Parts.Where(part => part.From >= start && part.From < localStart);
     }
 
     private static TimestampOffset FindIn(ReadOnlySpan<byte> batches, long fromOffset, long timestampMs)
     {
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None)
         {
-            if (header.MaxTimestamp >= timestampMs && header.LastOffset >= fromOffset && header.RecordCount > 0
-                && Log.FindInBatch(batches[..header.SizeInBytes], header, fromOffset, timestampMs) is { IsFound: true } found)
+            if (header.MaxTimestamp >= timestampMs && header.LastOffset >= fromOffset && header.RecordCount > 0)
             {
-                return found;
+                var found = Log.FindInBatch(batches[..header.SizeInBytes], header, fromOffset, timestampMs);
+                if (found.IsFound)
+                {
+                    return found;
+                }
             }
 
             batches = batches[header.SizeInBytes..];
@@ -107,86 +136,104 @@ public sealed partial class TieredPartition
     }
 
     /// <returns>Null if all batches are before the offset or after the end; empty if the first batch does not fit.</returns>
-    private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long end, int maxBytes, bool atLeastOneBatch, out long next)
+    private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long endOffset, int maxBytes, bool atLeastOneBatch, out long nextOffset)
     {
-        var from = -1;
-        var to = 0;
-        var first = 0;
-        next = offset;
-        while (RecordBatchHeader.TryRead(chunk.AsSpan(to), out var header) == ErrorCode.None && header.BaseOffset < end)
+        var startPosition = -1;
+        var endPosition = 0;
+        var firstBatchBytes = 0;
+        nextOffset = offset;
+        while (RecordBatchHeader.TryRead(chunk.AsSpan(endPosition), out var header) == ErrorCode.None && header.BaseOffset < endOffset)
         {
-            if (from < 0 && header.LastOffset >= offset)
+            if (startPosition < 0 && header.LastOffset >= offset)
             {
-                from = to;
-                first = header.SizeInBytes;
+                startPosition = endPosition;
+                firstBatchBytes = header.SizeInBytes;
             }
 
-            to += header.SizeInBytes;
-            next = header.NextOffset;
+            endPosition += header.SizeInBytes;
+            nextOffset = header.NextOffset;
         }
 
         // Not a conditional expression: that would convert null to empty memory.
-        if (from < 0)
+        if (startPosition < 0)
         {
             return null;
         }
 
-        return chunk.AsMemory(from, first > maxBytes && !atLeastOneBatch ? 0 : Math.Min(to - from, Math.Max(maxBytes, first)));
+        if (firstBatchBytes > maxBytes && !atLeastOneBatch)
+        {
+            return ReadOnlyMemory<byte>.Empty;
+        }
+
+        var maxLength = Math.Max(maxBytes, firstBatchBytes);
+        return chunk.AsMemory(startPosition, Math.Min(endPosition - startPosition, maxLength));
     }
 
-    private TierIndex? FindIndex(TierObject one) => _context.Cache.Find(
-        one.IndexName(_folder),
-        async cancellation => (await ReadIndexAsync(one, cancellation).ConfigureAwait(false), (long)IndexBytes),
-        OnRead);
+    /// <returns>Null if the index is not cached yet.</returns>
+    private TierIndex? FindIndex(TierObject tierObject)
+    {
+        return _context.Cache.Find(tierObject.IndexName(_folder), LoadIndexAsync, OnRead);
+
+        async Task<(TierIndex Value, long Size)> LoadIndexAsync(CancellationToken cancellation)
+        {
+            var index = await ReadIndexAsync(tierObject, cancellation).ConfigureAwait(false);
+            return (index, IndexBytes);
+        }
+    }
 
     /// <summary>
     /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets several by one request,
     /// because a request takes a store longer than the transfer of a chunk.
     /// </summary>
-    private void ReadAhead(TierObject one, TierIndex index, int at)
+    private void ReadAhead(TierObject tierObject, TierIndex index, int chunkIndex)
     {
-        var count = at > 0 && _context.Cache.IsKnown(ChunkKey(one, at - 1)) ? ChunksAhead : 1;
-        var from = at + 1;
-        while (from <= at + count && _context.Cache.IsKnown(ChunkKey(one, from)))
+        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsKnown(ChunkKey(tierObject, chunkIndex - 1));
+        var count = isSequentialRead ? ChunksAhead : 1;
+        var firstMissing = chunkIndex + 1;
+        while (firstMissing <= chunkIndex + count && _context.Cache.IsKnown(ChunkKey(tierObject, firstMissing)))
         {
-            from++;
+            firstMissing++;
         }
 
-        if (from <= at + count && from < index.Chunks.Count)
+        if (firstMissing <= chunkIndex + count && firstMissing < index.Chunks.Count)
         {
-            FindChunks(one, index, from, Math.Min(count, index.Chunks.Count - from));
+            FindChunks(tierObject, index, firstMissing, Math.Min(count, index.Chunks.Count - firstMissing));
         }
     }
 
-    private string ChunkKey(TierObject one, int at) => $"{one.RecordsName(_folder)}:{at}";
+    private string ChunkKey(TierObject tierObject, int chunkIndex) => $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
 
     /// <summary>Reads the missing ones of consecutive chunks by one request. Each is checked alone, so a damaged chunk hides no other.</summary>
     /// <returns>The first chunk; null if it is not cached yet.</returns>
-    private byte[]? FindChunks(TierObject one, TierIndex index, int from, int count)
+    private byte[]? FindChunks(TierObject tierObject, TierIndex index, int firstIndex, int count)
     {
-        var name = one.RecordsName(_folder);
-        var first = index.Chunks[from];
-        var last = index.Chunks[from + count - 1];
-        var run = new Lazy<Task<byte[]>>(
-            () => FetchAsync(name, first.Position, last.Position + last.Length - first.Position, _context.Cache.Stopped));
-        var found = Find(from);
-        for (var at = from + 1; at < from + count; at++)
+        var name = tierObject.RecordsName(_folder);
+        var first = index.Chunks[firstIndex];
+        var last = index.Chunks[firstIndex + count - 1];
+        var totalLength = last.Position + last.Length - first.Position;
+        var sharedFetch = new Lazy<Task<byte[]>>(
+            () => FetchAsync(name, first.Position, totalLength, _context.Cache.Stopped));
+        var firstChunkBytes = GetOrRequestChunk(firstIndex);
+        for (var i = firstIndex + 1; i < firstIndex + count; i++)
         {
-            Find(at);
+            GetOrRequestChunk(i);
         }
 
-        return found;
+        return firstChunkBytes;
 
-        byte[]? Find(int at) => _context.Cache.Find(ChunkKey(one, at), _ => CutAsync(index.Chunks[at]), OnRead);
+        byte[]? GetOrRequestChunk(int chunkIndex) => _context.Cache.Find(ChunkKey(tierObject, chunkIndex), _ => ExtractChunkAsync(index.Chunks[chunkIndex]), OnRead);
 
-        async Task<(byte[], long)> CutAsync(TierChunk chunk)
+        async Task<(byte[], long)> ExtractChunkAsync(TierChunk chunk)
         {
-            var bytes = await run.Value.ConfigureAwait(false);
+            var bytes = await sharedFetch.Value.ConfigureAwait(false);
             try
             {
-                // A copy, because a slice would keep the whole run in memory.
-                var own = Checked(name, chunk, bytes.AsSpan(Math.Min(chunk.Position - first.Position, bytes.Length)));
-                return (count == 1 ? bytes : own.ToArray(), chunk.Length);
+                var start = Math.Min(chunk.Position - first.Position, bytes.Length);
+                var chunkBytes = Checked(name, chunk, bytes.AsSpan(start));
+
+                // Cache a copy, because a slice would keep all fetched chunks in memory.
+                var cachedBytes = count == 1 ? bytes : chunkBytes.ToArray();
+                return (cachedBytes, chunk.Length);
             }
             catch (InvalidDataException)
             {
@@ -196,9 +243,9 @@ public sealed partial class TieredPartition
         }
     }
 
-    private void OnRead(bool isHere)
+    private void OnRead(bool isCached)
     {
-        if (isHere)
+        if (isCached)
         {
             _woken();
         }
@@ -234,8 +281,8 @@ public sealed partial class TieredPartition
     private async Task<byte[]> ReadAsync(string name, int position, int length, CancellationToken cancellation)
     {
         var bytes = GC.AllocateUninitializedArray<byte>(length);
-        var read = await _context.Store.ReadAsync(name, position, bytes, cancellation).ConfigureAwait(false);
-        return read == length ? bytes : bytes[..read];
+        var bytesRead = await _context.Store.ReadAsync(name, position, bytes, cancellation).ConfigureAwait(false);
+        return bytesRead == length ? bytes : bytes[..bytesRead];
     }
 
     /// <exception cref="InvalidDataException">The chunk is damaged.</exception>
@@ -259,15 +306,15 @@ public sealed partial class TieredPartition
     }
 
     /// <exception cref="InvalidDataException">The index is damaged.</exception>
-    private async Task<TierIndex> ReadIndexAsync(TierObject one, CancellationToken cancellation)
+    private async Task<TierIndex> ReadIndexAsync(TierObject tierObject, CancellationToken cancellation)
     {
-        var name = one.IndexName(_folder);
+        var name = tierObject.IndexName(_folder);
         var bytes = new byte[IndexBytes];
         var length = 0;
         while (true)
         {
-            var read = await _context.Store.ReadAsync(name, length, bytes.AsMemory(length), cancellation).ConfigureAwait(false);
-            length += read;
+            var bytesRead = await _context.Store.ReadAsync(name, length, bytes.AsMemory(length), cancellation).ConfigureAwait(false);
+            length += bytesRead;
             if (length < bytes.Length)
             {
                 return TierIndex.Read(bytes.AsSpan(0, length));
@@ -276,9 +323,4 @@ public sealed partial class TieredPartition
             Array.Resize(ref bytes, bytes.Length * 2);
         }
     }
-
-    private const int ChunksAhead = 4;
-
-    /// <summary>The size of the first read of an index, which is enough for most.</summary>
-    private const int IndexBytes = 64 << 10;
 }

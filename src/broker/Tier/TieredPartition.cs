@@ -24,12 +24,21 @@ public sealed partial class TieredPartition
 
     private TieredPartition(TierContext context, string folder, string topic, int leaderEpoch, IReadOnlyList<StoredObject> stored, Action woken)
     {
-        (_context, _folder, LeaderEpoch, _woken, _traffic) = (context, folder, leaderEpoch, woken, context.TrafficOf(topic));
+        _context = context;
+        _folder = folder;
+        LeaderEpoch = leaderEpoch;
+        _woken = woken;
+        _traffic = context.TrafficOf(topic);
+
         _starts = [.. TierStart.In(folder, stored)];
-        _toDelete.AddRange(_starts.Where(start => _starts.Any(other => other != start && other.Covers(start))).Select(start => start.Name(folder)));
+        var supersededMarks = _starts.Where(start => _starts.Any(other => other != start && other.Covers(start)));
+        _toDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
+
         _map = TierMap.Of(TierObject.In(folder, stored), _starts);
-        var known = _map.Parts.SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) }).ToHashSet();
-        _others = [.. stored.Select(storedObject => storedObject.Name).Where(name => !known.Contains(name))];
+        var mappedNames = _map.Parts
+            .SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) })
+            .ToHashSet();
+        _others = [.. stored.Select(storedObject => storedObject.Name).Where(name => !mappedNames.Contains(name))];
     }
 
     public int LeaderEpoch { get; }
@@ -63,9 +72,13 @@ public sealed partial class TieredPartition
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
         TierStart[] starts = [.. TierStart.In(folder, stored)];
-        return TierMap.Of(TierObject.In(folder, stored), starts).Parts is [.., var last]
-            ? last.To
-            : starts.Select(start => start.Offset).DefaultIfEmpty().Max();
+        var map = TierMap.Of(TierObject.In(folder, stored), starts);
+        if (map.Parts is [.., var lastPart])
+        {
+            return lastPart.To;
+        }
+
+        return starts.Select(start => start.Offset).DefaultIfEmpty().Max();
     }
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>
@@ -86,8 +99,16 @@ public sealed partial class TieredPartition
     /// <remarks>
     /// While copying is off, that includes records without a copy, but only after the older ones in the store have expired: a gap would hide those.
     /// </remarks>
-    public long DeletableTo(Log log) =>
-        log.Settings.RemoteLogCopyDisable && StartOffset(log.LogStartOffset) == log.LogStartOffset ? long.MaxValue : CopiedTo;
+    public long DeletableTo(Log log)
+    {
+        if (!log.Settings.RemoteLogCopyDisable)
+        {
+            return CopiedTo;
+        }
+
+        var hasOlderRecordsInStore = StartOffset(log.LogStartOffset) != log.LogStartOffset;
+        return hasOlderRecordsInStore ? CopiedTo : long.MaxValue;
+    }
 
     /// <summary>Copies the oldest closed segment that is not in the store yet.</summary>
     /// <param name="stableOffset">Records from this offset on are not committed, or may still be aborted.</param>
@@ -102,20 +123,30 @@ public sealed partial class TieredPartition
         var start = Math.Max(CopiedTo, log.LogStartOffset);
         using var slice = log.Read(start, stableOffset, int.MaxValue, atLeastOneBatch: true, out var info);
         // A damaged segment is copied after its repair. Followers delete what is copied, and may have the only intact batches.
-        if (slice is null || info.EndsAtDamage || log.NextSegmentBase(info.Start.SegmentBaseOffset) is not { } end || end > stableOffset)
+        if (slice is null || info.EndsAtDamage)
         {
             return false;
         }
 
-        TierObject copied;
+        // Only a sealed segment whose records are all stable is copied.
+        if (log.NextSegmentBase(info.Start.SegmentBaseOffset) is not { } end || end > stableOffset)
+        {
+            return false;
+        }
+
+        TierObject tierObject;
         try
         {
             // All transactions with records in this range have ended, so the list of aborted transactions is final.
             var index = TierIndex.Of(slice, log.AbortedTransactions(start, end), out var lastEpoch);
             var timestamp = index.Chunks.Max(chunk => chunk.Timestamp);
-            copied = new TierObject(
-                start, end, LeaderEpoch, lastEpoch, timestamp >= 0 ? timestamp : _context.Time.GetUtcNow().ToUnixTimeMilliseconds(), slice.Length);
-            await CopyAsync(copied, slice, index, cancellation).ConfigureAwait(false);
+            if (timestamp < 0)
+            {
+                timestamp = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            }
+
+            tierObject = new TierObject(start, end, LeaderEpoch, lastEpoch, timestamp, slice.Length);
+            await CopyAsync(tierObject, slice, index, cancellation).ConfigureAwait(false);
         }
         catch
         {
@@ -124,7 +155,7 @@ public sealed partial class TieredPartition
         }
 
         _traffic.Copied(slice.Length);
-        Volatile.Write(ref _map, Map.With(copied));
+        Volatile.Write(ref _map, Map.With(tierObject));
         Volatile.Write(ref _copiedTo, end);
         TierEvents.Copied(_context.Logger, log.TopicPartition, start, end);
         return true;
@@ -134,20 +165,41 @@ public sealed partial class TieredPartition
     public async Task ExpireAsync(Log log, CancellationToken cancellation)
     {
         var settings = log.Settings;
-        var now = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        bool IsAged(TierObject one) => settings.RetentionMs >= 0 && now - one.Timestamp > settings.RetentionMs;
-        var excess = settings.RetentionBytes < 0 ? 0
-            : Map.Parts.Where(part => part.From < CopiedTo).Sum(part => part.Bytes)
-                + log.BytesBetween(Math.Max(CopiedTo, log.LogStartOffset), log.LogEndOffset)
-                - settings.RetentionBytes;
+        var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        ExpireMappedObjects(log, settings, nowMs);
+        ExpireUnmappedObjects(log, settings, nowMs);
+
+        while (_toDelete.Count > 0)
+        {
+            await _context.Store.DeleteAsync(_toDelete[0], cancellation).ConfigureAwait(false);
+            _toDelete.RemoveAt(0);
+        }
+    }
+
+    private static bool IsTooOld(TierObject tierObject, LogSettings settings, long nowMs) =>
+        settings.RetentionMs >= 0 && nowMs - tierObject.Timestamp > settings.RetentionMs;
+
+    private long MeasurePartitionBytes(Log log)
+    {
+        var copiedBytes = Map.Parts.Where(part => part.From < CopiedTo).Sum(part => part.Bytes);
+        var localOnlyBytes = log.BytesBetween(Math.Max(CopiedTo, log.LogStartOffset), log.LogEndOffset);
+        return copiedBytes + localOnlyBytes;
+    }
+
+    private void ExpireMappedObjects(Log log, LogSettings settings, long nowMs)
+    {
+        var hasSizeLimit = settings.RetentionBytes >= 0;
+        var excessBytes = hasSizeLimit ? MeasurePartitionBytes(log) - settings.RetentionBytes : 0;
         foreach (var part in Map.Parts)
         {
-            if (!IsAged(part.Object) && (settings.RetentionBytes < 0 || excess < part.Bytes))
+            var exceedsSizeLimit = hasSizeLimit && excessBytes >= part.Bytes;
+            if (!IsTooOld(part.Object, settings, nowMs) && !exceedsSizeLimit)
             {
                 break;
             }
 
-            excess -= part.Bytes;
+            excessBytes -= part.Bytes;
+
             // Update the map first, so that readers stop using the object. Delete the index before the records, so that after a crash the object is
             // either complete or ignored.
             Volatile.Write(ref _map, Map.Without(part));
@@ -158,21 +210,34 @@ public sealed partial class TieredPartition
 
             TierEvents.Expired(_context.Logger, log.TopicPartition, part.From, part.To);
         }
+    }
 
-        // Delete objects outside the map only when they have expired or start below the first record of both disk and store. Before that, a leader
-        // that was just replaced may still be writing one.
-        var start = Math.Min(log.LogStartOffset, Map.Parts is [var first, ..] ? first.From : long.MaxValue);
-        // DeleteRecords can move that start into an object that was completed since the list. The next list relies on the object's upper part, so it
-        // stays until other objects hold that part.
-        bool IsBelow(TierObject one) => one.Start < start && one.End <= Math.Max(start, CopiedTo);
-        var gone = _others.Where(name => TierObject.TryParse(_folder, name) is { } one && (IsAged(one) || IsBelow(one)) && !Map.Has(one)).ToList();
-        _toDelete.AddRange(gone);
-        _others.RemoveAll(gone.Contains);
-
-        while (_toDelete.Count > 0)
+    // Delete objects outside the map only when they have expired or start below the first record of both disk and
+    // store. Before that, a leader that was just replaced may still be writing one.
+    private void ExpireUnmappedObjects(Log log, LogSettings settings, long nowMs)
+    {
+        var startOffset = log.LogStartOffset;
+        if (Map.Parts is [var firstPart, ..])
         {
-            await _context.Store.DeleteAsync(_toDelete[0], cancellation).ConfigureAwait(false);
-            _toDelete.RemoveAt(0);
+            startOffset = Math.Min(startOffset, firstPart.From);
+        }
+
+        var obsoleteNames = _others.Where(IsObsolete).ToList();
+        _toDelete.AddRange(obsoleteNames);
+        _others.RemoveAll(obsoleteNames.Contains);
+
+        bool IsObsolete(string name)
+        {
+            if (TierObject.TryParse(_folder, name) is not { } tierObject)
+            {
+                return false;
+            }
+
+            // DeleteRecords can move the start offset into an object that was completed since the store was listed.
+            // The next listing relies on the object's upper part, so it stays until other objects hold that part.
+            var isBelowStart = tierObject.Start < startOffset && tierObject.End <= Math.Max(startOffset, CopiedTo);
+            var hasExpired = IsTooOld(tierObject, settings, nowMs) || isBelowStart;
+            return hasExpired && !Map.Has(tierObject);
         }
     }
 
@@ -182,27 +247,29 @@ public sealed partial class TieredPartition
     /// the same reason nothing is deleted here: the store could carry out the deletion late. An index proves that the records were read back before
     /// it was written, and all attempts write the same bytes.
     /// </remarks>
-    private async Task CopyAsync(TierObject copied, LogSlice slice, TierIndex index, CancellationToken cancellation)
+    private async Task CopyAsync(TierObject tierObject, LogSlice slice, TierIndex index, CancellationToken cancellation)
     {
-        if (!await IsWholeAsync(ReadRecordsAsync).ConfigureAwait(false))
+        var hasIntactRecords = await IsWholeAsync(VerifyRecordsAsync).ConfigureAwait(false);
+        if (!hasIntactRecords)
         {
             _context.CopyLimit?.Record(slice.Length);
-            await _context.Store.PutAsync(copied.RecordsName(_folder), new SliceStream(slice), cancellation).ConfigureAwait(false);
-            await ReadRecordsAsync().ConfigureAwait(false);
+            await _context.Store.PutAsync(tierObject.RecordsName(_folder), new SliceStream(slice), cancellation).ConfigureAwait(false);
+            await VerifyRecordsAsync().ConfigureAwait(false);
         }
 
-        if (!await IsWholeAsync(() => ReadIndexAsync(copied, cancellation)).ConfigureAwait(false))
+        var hasIntactIndex = await IsWholeAsync(() => ReadIndexAsync(tierObject, cancellation)).ConfigureAwait(false);
+        if (!hasIntactIndex)
         {
-            await _context.Store.PutAsync(copied.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
+            await _context.Store.PutAsync(tierObject.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
                 .ConfigureAwait(false);
-            await ReadIndexAsync(copied, cancellation).ConfigureAwait(false);
+            await ReadIndexAsync(tierObject, cancellation).ConfigureAwait(false);
         }
 
-        async Task ReadRecordsAsync()
+        async Task VerifyRecordsAsync()
         {
             foreach (var chunk in index.Chunks)
             {
-                await ReadChunkAsync(copied.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
+                await ReadChunkAsync(tierObject.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -230,8 +297,8 @@ public sealed partial class TieredPartition
         foreach (var part in Map.Parts.Where(part => part.To > copiedTo).ToList())
         {
             var epochEnd = log.EndOffsetForEpoch(part.Object.LastEpoch);
-            var to = Math.Min(part.To, epochEnd.EndOffset);
-            if (part.From > copiedTo || epochEnd.Epoch != part.Object.LastEpoch || to <= copiedTo)
+            var commonEndOffset = Math.Min(part.To, epochEnd.EndOffset);
+            if (part.From > copiedTo || epochEnd.Epoch != part.Object.LastEpoch || commonEndOffset <= copiedTo)
             {
                 break;
             }
@@ -246,8 +313,8 @@ public sealed partial class TieredPartition
                 break;
             }
 
-            copiedTo = to;
-            if (to < part.To)
+            copiedTo = commonEndOffset;
+            if (commonEndOffset < part.To)
             {
                 break;
             }

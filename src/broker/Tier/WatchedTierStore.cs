@@ -66,57 +66,62 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
-        PacedStream? paced = null;
-        await RequestAsync(
-            Request.Write,
-            async limit =>
-            {
-                paced = new PacedStream(content, () => limit.CancelAfter(timeout));
-                await store.PutAsync(name, paced, limit.Token).ConfigureAwait(false);
-                return true;
-            },
-            () => paced?.HasFailed != true,
-            cancellation).ConfigureAwait(false);
+        PacedStream? pacedContent = null;
+        await RequestAsync(Request.Write, UploadAsync, HasContentFailed, cancellation).ConfigureAwait(false);
+
+        async Task<bool> UploadAsync(CancellationTokenSource deadline)
+        {
+            pacedContent = new PacedStream(content, () => deadline.CancelAfter(timeout));
+            await store.PutAsync(name, pacedContent, deadline.Token).ConfigureAwait(false);
+            return true;
+        }
+
+        bool HasContentFailed() => pacedContent is { HasFailed: true };
     }
 
     public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
-        RequestAsync(Request.Read, limit => store.ReadAsync(name, position, destination, limit.Token), () => true, cancellation);
+        RequestAsync(
+            Request.Read, deadline => store.ReadAsync(name, position, destination, deadline.Token), hasContentFailed: null, cancellation);
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
         ListAsync(prefix, () => { }, cancellation);
 
-    public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation) => RequestAsync(
-        Request.List,
-        limit => store.ListAsync(
-            prefix,
-            () =>
-            {
-                limit.CancelAfter(timeout);
-                responded();
-            },
-            limit.Token),
-        () => true,
-        cancellation);
+    public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation)
+    {
+        return RequestAsync(Request.List, ListPagesAsync, hasContentFailed: null, cancellation);
 
-    public async Task DeleteAsync(string name, CancellationToken cancellation) => await RequestAsync(
-        Request.Delete,
-        async limit =>
+        Task<IReadOnlyList<StoredObject>> ListPagesAsync(CancellationTokenSource deadline) =>
+            store.ListAsync(prefix, () => OnPageReceived(deadline), deadline.Token);
+
+        void OnPageReceived(CancellationTokenSource deadline)
         {
-            await store.DeleteAsync(name, limit.Token).ConfigureAwait(false);
+            deadline.CancelAfter(timeout);
+            responded();
+        }
+    }
+
+    public async Task DeleteAsync(string name, CancellationToken cancellation)
+    {
+        await RequestAsync(Request.Delete, DeleteObjectAsync, hasContentFailed: null, cancellation).ConfigureAwait(false);
+
+        async Task<bool> DeleteObjectAsync(CancellationTokenSource deadline)
+        {
+            await store.DeleteAsync(name, deadline.Token).ConfigureAwait(false);
             return true;
-        },
-        () => true,
-        cancellation).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Checks whether the store works, and logs its recovery.</summary>
     /// <exception cref="TierStoreException">The store does not work.</exception>
     public async Task CheckAsync(CancellationToken cancellation)
     {
         // A successful check clears no other kind of failure, because a store may respond to this request and fail all others.
-        await RequestAsync(Request.Check, limit => store.ListAsync(Nothing, limit.Token), () => true, cancellation).ConfigureAwait(false);
+        await RequestAsync(Request.Check, deadline => store.ListAsync(Nothing, deadline.Token), hasContentFailed: null, cancellation)
+            .ConfigureAwait(false);
         lock (_gate)
         {
-            foreach (var (request, _) in _failures.Where(failure => time.GetElapsedTime(failure.Value) > Memory).ToList())
+            var expiredFailures = _failures.Where(failure => time.GetElapsedTime(failure.Value) > Memory).ToList();
+            foreach (var (request, _) in expiredFailures)
             {
                 _failures.Remove(request);
             }
@@ -135,23 +140,26 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public void Dispose() => store.Dispose();
 
-    /// <param name="isOfStore">Whether an error was caused by the store, and not by the content of an upload.</param>
+    /// <param name="hasContentFailed">For an upload: whether its content caused the error, and not the store.</param>
     private async Task<T> RequestAsync<T>(
-        Request request, Func<CancellationTokenSource, Task<T>> ask, Func<bool> isOfStore, CancellationToken cancellation)
+        Request request,
+        Func<CancellationTokenSource, Task<T>> send,
+        Func<bool>? hasContentFailed,
+        CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         // File operations can hang in the operating system, which ignores cancellation. So report the timeout now, although the request continues.
-        await using var late = limit.Token.Register(() =>
+        await using var timeoutRegistration = deadline.Token.Register(() =>
         {
             if (!cancellation.IsCancellationRequested)
             {
                 Failed(request, TooLate());
             }
         }).ConfigureAwait(false);
-        limit.CancelAfter(timeout);
+        deadline.CancelAfter(timeout);
         try
         {
-            var result = await ask(limit).ConfigureAwait(false);
+            var result = await send(deadline).ConfigureAwait(false);
             Worked(request);
             return result;
         }
@@ -160,12 +168,14 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
             Worked(request);
             throw;
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && isOfStore())
+        catch (Exception e) when (!cancellation.IsCancellationRequested && IsErrorOfStore())
         {
-            var reason = limit.IsCancellationRequested ? TooLate() : e.Message.TrimEnd('.');
+            var reason = deadline.IsCancellationRequested ? TooLate() : e.Message.TrimEnd('.');
             Failed(request, reason);
             throw new TierStoreException(reason, e);
         }
+
+        bool IsErrorOfStore() => hasContentFailed is null || !hasContentFailed();
     }
 
     private string TooLate() => $"it has not responded within {timeout.TotalSeconds} s";
@@ -181,12 +191,14 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
         }
     }
 
+    private bool CanWarnAgain() => _warnedAt is null || time.GetElapsedTime(_warnedAt.Value) > BetweenWarnings;
+
     private void Failed(Request request, string reason)
     {
         lock (_gate)
         {
             _failures[request] = time.GetTimestamp();
-            if (!_isReported && (_warnedAt is not { } warnedAt || time.GetElapsedTime(warnedAt) > BetweenWarnings))
+            if (!_isReported && CanWarnAgain())
             {
                 _warnedAt = time.GetTimestamp();
                 _isReported = true;
