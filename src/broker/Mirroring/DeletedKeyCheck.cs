@@ -9,13 +9,17 @@ namespace Milena.Mirroring;
 /// Finds out whether compaction at the source hides a difference between the logs: a tombstone or marker that was never copied, or lost records.
 /// </summary>
 /// <remarks>
-/// Kafka does not tell what its cleaner has removed. But a record goes only for a later one, so each key's value here must be there too, or a
-/// later record of that key. The check reads both logs, and is the only part of a mirror that decodes all records.
+/// Kafka does not report what its cleaner has removed. But compaction removes a record only if a later one has the same
+/// key, so the source must hold each key's local value, or a later record of that key. The check reads both logs, and
+/// is the only part of a mirror that decodes all records.
 /// </remarks>
 internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, MirroredPartition partition)
 {
     /// <summary>About 100 MB. A log with more keys is checked in several passes.</summary>
     private const int MaxKeys = 1_500_000;
+
+    /// <summary>The number of passes is multiplied by this when a pass has too many keys.</summary>
+    private const uint PassGrowthFactor = 4;
 
     /// <summary>A result holds this many times as long as the check took, so that checks take a small part of the time.</summary>
     private const int TrustPerCheck = 10;
@@ -38,29 +42,21 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         partition.Replica.Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0)
             .ToDictionary(producer => producer.ProducerId);
 
-    /// <summary>The producers whose open transaction the source is known to continue or end; false for those that it is known not to.</summary>
+    /// <summary>By producer id, whether the source continues or ends the open transaction; absent while unknown.</summary>
     private readonly Dictionary<long, bool> _isContinued = [];
 
-    /// <summary>The source's last batch that begins below the end here. If the source has lost records and has others, this is one of them.</summary>
+    /// <summary>The source's last batch that begins below the local log end offset.</summary>
+    /// <remarks>If the source has lost records and written others at their offsets, this batch shows it.</remarks>
     private byte[]? _lastBatch;
     private long _sourceStart;
 
     /// <summary>Gives the partition back to its source, to be followed or stopped. After an exception the caller must do that.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var began = source.Time.GetTimestamp();
+        var startedAt = source.Time.GetTimestamp();
         try
         {
-            for (var (pass, passes) = (0u, 1u); pass < passes && _keys.Count == 0 && !partition.IsEnded; pass++)
-            {
-                while (!TryReadKeys(pass, passes, cancellation))
-                {
-                    pass = 0;
-                    passes = passes * 4;
-                }
-
-                await CrossOutAsync(cancellation).ConfigureAwait(false);
-            }
+            await CompareKeysAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -72,34 +68,69 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             return;
         }
 
-        const string Away = "while the mirror was behind for longer than delete.retention.ms";
-        if (RecordBatchHeader.TryRead(_lastBatch, out var last) == ErrorCode.None
-            && (last.NextOffset > _end || !Histories.Agree(_log, _lastBatch, partition.FirstEpoch)))
+        if (FindDivergence() is { } reason)
         {
-            source.Stop(partition, $"The source has lost records that are here: it has others at offset {last.BaseOffset}.");
+            source.Stop(partition, reason);
+            return;
         }
-        else if (_keys.Count > 0)
+
+        var finishedAt = source.Time.GetTimestamp();
+        var resultLifetime = ShortestTrust + (TrustPerCheck * source.Time.GetElapsedTime(startedAt));
+        partition.KeysAreSafe = (finishedAt, resultLifetime);
+        partition.CheckedEnd = _end;
+        source.Locate(partition, TimeSpan.Zero);
+    }
+
+    /// <summary>Compares one share of the keys in each pass, and stops after a pass that leaves keys unmatched.</summary>
+    private async Task CompareKeysAsync(CancellationToken cancellation)
+    {
+        var passes = 1u;
+        for (var pass = 0u; pass < passes && _keys.Count == 0 && !partition.IsEnded; pass++)
         {
-            source.Stop(
-                partition,
-                $"The source lacks keys that have a value here, such as that of offset {_keys.Values.Min(key => key.Offset)}. "
-                + $"It has lost them, or removed their tombstones {Away}.");
-        }
-        else if (_open.Values.Where(MayHaveLostMarker).Select(producer => producer.TransactionFirstOffset).ToList() is [var first, ..])
-        {
-            source.Stop(partition, $"The source has removed the transaction that begins at offset {first}, and perhaps its marker, {Away}.");
-        }
-        else
-        {
-            partition.KeysAreSafe = (source.Time.GetTimestamp(), ShortestTrust + (TrustPerCheck * source.Time.GetElapsedTime(began)));
-            partition.CheckedEnd = _end;
-            source.Locate(partition, TimeSpan.Zero);
+            while (!TryReadKeys(pass, passes, cancellation))
+            {
+                pass = 0;
+                passes *= PassGrowthFactor;
+            }
+
+            await CrossOutAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    private bool MayHaveLostMarker(ProducerDescription open) =>
-        !_isContinued.GetValueOrDefault(open.ProducerId)
-        && source.Time.GetUtcNow().ToUnixTimeMilliseconds() - open.LastTimestamp >= _log.Settings.DeleteRetentionMs;
+    /// <returns>How the logs differ, in words for the operator; null if they agree.</returns>
+    private string? FindDivergence()
+    {
+        const string WhileBehind = "while the mirror was behind for longer than delete.retention.ms";
+        if (RecordBatchHeader.TryRead(_lastBatch, out var lastHeader) == ErrorCode.None)
+        {
+            if (lastHeader.NextOffset > _end || !Histories.Agree(_log, _lastBatch, partition.FirstEpoch))
+            {
+                return $"The source has lost records that are here: it has others at offset {lastHeader.BaseOffset}.";
+            }
+        }
+
+        if (_keys.Count > 0)
+        {
+            var firstUnmatchedOffset = _keys.Values.Min(key => key.Offset);
+            return $"The source lacks keys that have a value here, such as that of offset {firstUnmatchedOffset}. "
+                + $"It has lost them, or removed their tombstones {WhileBehind}.";
+        }
+
+        foreach (var producer in _open.Values)
+        {
+            if (MayHaveLostMarker(producer))
+            {
+                return $"The source has removed the transaction that begins at offset {producer.TransactionFirstOffset}, "
+                    + $"and perhaps its marker, {WhileBehind}.";
+            }
+        }
+
+        return null;
+    }
+
+    private bool MayHaveLostMarker(ProducerDescription producer) =>
+        !_isContinued.GetValueOrDefault(producer.ProducerId)
+        && source.Time.GetUtcNow().ToUnixTimeMilliseconds() - producer.LastTimestamp >= _log.Settings.DeleteRetentionMs;
 
     /// <summary>Reads one share of the keys whose last committed record here has a value.</summary>
     /// <returns>False if the share is too large.</returns>
@@ -109,35 +140,51 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         var aborted = _log.AbortedTransactions(start, _end)
             .ToLookup(transaction => transaction.ProducerId, transaction => (transaction.FirstOffset, transaction.LastOffset));
         var isTooLarge = false;
-        var batch = -1L;
+        var batchOffset = -1L;
         var isCommitted = false;
         _keys.Clear();
         LogReplay.Run(_log, start, _end, (in header, in record) =>
         {
-            if (header.BaseOffset != batch)
+            if (header.BaseOffset != batchOffset)
             {
                 cancellation.ThrowIfCancellationRequested();
-                batch = header.BaseOffset;
-                isCommitted = !header.IsTransactional
-                    || !((_open.TryGetValue(header.ProducerId, out var open) && open.TransactionFirstOffset <= batch)
-                        || aborted[header.ProducerId].Any(entry => entry.FirstOffset <= batch && batch < entry.LastOffset));
+                batchOffset = header.BaseOffset;
+                isCommitted = !header.IsTransactional || IsInCommittedTransaction(header.ProducerId);
             }
 
-            if (isCommitted && record.HasKey && !isTooLarge && XxHash3.HashToUInt64(record.Key) is var key && key % passes == pass)
+            if (!isCommitted || !record.HasKey || isTooLarge)
             {
-                if (record.HasValue)
-                {
-                    _keys[key] = (batch + record.OffsetDelta, XxHash3.HashToUInt64(record.Value));
-                }
-                else
-                {
-                    _keys.Remove(key);
-                }
-
-                isTooLarge = _keys.Count > MaxKeys;
+                return;
             }
+
+            var keyHash = XxHash3.HashToUInt64(record.Key);
+            if (keyHash % passes != pass)
+            {
+                return;
+            }
+
+            if (record.HasValue)
+            {
+                _keys[keyHash] = (batchOffset + record.OffsetDelta, XxHash3.HashToUInt64(record.Value));
+            }
+            else
+            {
+                _keys.Remove(keyHash);
+            }
+
+            isTooLarge = _keys.Count > MaxKeys;
         });
         return !isTooLarge;
+
+        bool IsInCommittedTransaction(long producerId)
+        {
+            if (_open.TryGetValue(producerId, out var producer) && producer.TransactionFirstOffset <= batchOffset)
+            {
+                return false;
+            }
+
+            return !aborted[producerId].Any(range => range.FirstOffset <= batchOffset && batchOffset < range.LastOffset);
+        }
     }
 
     /// <summary>Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a later one.</summary>
@@ -145,17 +192,21 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     {
         var offset = _log.LogStartOffset;
         var emptyResponses = 0;
-        while ((offset < _end || _keys.Count > 0 || _isContinued.Count < _open.Count) && !partition.IsEnded)
+        while (HasMoreToMatch(offset) && !partition.IsEnded)
         {
             await _connection.WaitForQuotaAsync(cancellation).ConfigureAwait(false);
             using var response = await _connection.FetchAsync([(partition, offset)], LongPoll, cancellation).ConfigureAwait(false);
             var data = response.Message.Responses.SelectMany(topic => topic.Partitions).FirstOrDefault();
-            if (data?.ErrorCode == ErrorCode.OffsetOutOfRange
-                && (await _connection.StartsAsync([partition], cancellation).ConfigureAwait(false)).SelectMany(found => found).FirstOrDefault()
-                    is { ErrorCode: ErrorCode.None } start && start.Offset > offset)
+            if (data?.ErrorCode == ErrorCode.OffsetOutOfRange)
             {
-                offset = _sourceStart = start.Offset;
-                continue;
+                var starts = await _connection.StartsAsync([partition], cancellation).ConfigureAwait(false);
+                var start = starts.SelectMany(results => results).FirstOrDefault();
+                if (start is { ErrorCode: ErrorCode.None } && start.Offset > offset)
+                {
+                    _sourceStart = start.Offset;
+                    offset = start.Offset;
+                    continue;
+                }
             }
 
             if (data is { ErrorCode: not ErrorCode.None })
@@ -163,11 +214,11 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
                 throw new IOException($"The source responds with {data.ErrorCode}.");
             }
 
-            var next = data is null ? offset : CrossOut(data.Records.Memory.Span, offset);
-            emptyResponses = next == offset ? emptyResponses + 1 : 0;
-            offset = next;
+            var nextOffset = data is null ? offset : CrossOut(data.Records.Memory.Span, offset);
+            emptyResponses = nextOffset == offset ? emptyResponses + 1 : 0;
+            offset = nextOffset;
             _sourceStart = Math.Max(_sourceStart, data?.LogStartOffset ?? 0);
-            if (offset >= data?.HighWatermark && offset >= _end)
+            if (data is not null && offset >= data.HighWatermark && offset >= _end)
             {
                 break;
             }
@@ -185,28 +236,46 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         }
     }
 
+    private bool HasMoreToMatch(long offset) => offset < _end || _keys.Count > 0 || _isContinued.Count < _open.Count;
+
+    /// <returns>The offset to fetch next.</returns>
     private long CrossOut(ReadOnlySpan<byte> batches, long from)
     {
-        var last = ReadOnlySpan<byte>.Empty;
-        for (var rest = batches;
-            RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length && header.BaseOffset < _end;
-            rest = rest[header.SizeInBytes..])
+        RememberLastSourceBatch(batches);
+        return LogReplay.Run(batches, from, CrossOut, (in header, in _) => TrackTransaction(header, isContinued: true));
+    }
+
+    private void RememberLastSourceBatch(ReadOnlySpan<byte> batches)
+    {
+        var lastBatch = ReadOnlySpan<byte>.Empty;
+        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None)
         {
-            last = rest[..header.SizeInBytes];
+            if (header.SizeInBytes > batches.Length || header.BaseOffset >= _end)
+            {
+                break;
+            }
+
+            lastBatch = batches[..header.SizeInBytes];
+            batches = batches[header.SizeInBytes..];
         }
 
-        _lastBatch = last.IsEmpty ? _lastBatch : last.ToArray();
-        return LogReplay.Run(batches, from, CrossOut, (in header, in _) => TrackTransaction(header, isContinued: true));
+        if (!lastBatch.IsEmpty)
+        {
+            _lastBatch = lastBatch.ToArray();
+        }
     }
 
     private void CrossOut(in RecordBatchHeader header, in RecordView record)
     {
         var key = XxHash3.HashToUInt64(record.Key);
         var offset = header.BaseOffset + record.OffsetDelta;
-        if (_keys.TryGetValue(key, out var ours)
-            && (offset > ours.Offset || (offset == ours.Offset && XxHash3.HashToUInt64(record.Value) == ours.Value)))
+        if (_keys.TryGetValue(key, out var local))
         {
-            _keys.Remove(key);
+            var isSameRecord = offset == local.Offset && XxHash3.HashToUInt64(record.Value) == local.Value;
+            if (isSameRecord || offset > local.Offset)
+            {
+                _keys.Remove(key);
+            }
         }
 
         // A marker stays as long as a record of its transaction. A record beyond the end here may belong to the producer's next one.

@@ -4,60 +4,80 @@ using Milena.Storage;
 
 namespace Milena.Mirroring;
 
-/// <summary>Decides whether the source's log still continues the one here, by the batch with which the one here ends.</summary>
+/// <summary>Decides whether the source's log still continues the local log, by comparing the last local batch.</summary>
 /// <remarks>
-/// Replicas decide that by leader epochs. Those of the source are overwritten here, start again with a topic that is created again, and stay the
-/// same when a broker without followers loses its newest records. The batch itself is on every replica here, so each leader decides alike.
+/// Replicas detect divergence by leader epochs, but a mirror cannot. The source's epochs are overwritten locally, start
+/// again when a topic is recreated, and stay the same when a broker without followers loses its newest records. The
+/// batch itself is on every local replica, so each leader decides alike.
 /// </remarks>
 internal static class Histories
 {
-    /// <param name="theirs">A batch of the source that ends within the log.</param>
+    /// <param name="sourceBatch">A batch of the source that ends within the log.</param>
     /// <param name="firstEpoch">Batches with an earlier leader epoch may have been copied from here to the source, under other producer ids.</param>
     /// <returns>False if the log holds something else where that batch ends. True also if retention or compaction has removed that here.</returns>
     /// <exception cref="InvalidDataException">One of the batches is damaged.</exception>
-    public static bool Agree(Log log, ReadOnlySpan<byte> theirs, int firstEpoch)
+    public static bool Agree(Log log, ReadOnlySpan<byte> sourceBatch, int firstEpoch)
     {
-        RecordBatchHeader.TryRead(theirs, out var their);
-        if (RecordBatchHeader.ComputeCrc(theirs) != their.Crc)
+        RecordBatchHeader.TryRead(sourceBatch, out var sourceHeader);
+        if (RecordBatchHeader.ComputeCrc(sourceBatch) != sourceHeader.Crc)
         {
-            throw new InvalidDataException($"The source's batch at offset {their.BaseOffset} is corrupt: its CRC does not match.");
+            throw new InvalidDataException($"The source's batch at offset {sourceHeader.BaseOffset} is corrupt: its CRC does not match.");
         }
 
-        using var slice = log.Read(their.LastOffset, log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out var info);
+        using var slice = log.Read(sourceHeader.LastOffset, log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out var info);
         if (slice is null)
         {
-            if (info.Error != ErrorCode.None && their.LastOffset >= info.LogStartOffset)
+            if (info.Error != ErrorCode.None && sourceHeader.LastOffset >= info.LogStartOffset)
             {
-                throw new InvalidDataException($"The batch at offset {their.LastOffset} here cannot be read: {info.Error}.");
+                throw new InvalidDataException($"The batch at offset {sourceHeader.LastOffset} here cannot be read: {info.Error}.");
             }
 
             return true;
         }
 
-        var ours = slice.ToArray();
-        RecordBatchHeader.TryRead(ours, out var our);
-        if (our.BaseOffset > their.LastOffset || (our.BaseOffset == their.BaseOffset && our.Crc == their.Crc))
+        var localBatch = slice.ToArray();
+        RecordBatchHeader.TryRead(localBatch, out var localHeader);
+        var wasRemovedLocally = localHeader.BaseOffset > sourceHeader.LastOffset;
+        var isIdentical = localHeader.BaseOffset == sourceHeader.BaseOffset && localHeader.Crc == sourceHeader.Crc;
+        if (wasRemovedLocally || isIdentical)
         {
             return true;
         }
 
-        return (our.LeaderEpoch < firstEpoch || MayBeCompactedFromOne(our, their)) && HaveSameRecords(ours, theirs);
+        var mayBeRewritten = localHeader.LeaderEpoch < firstEpoch || MayBeCompactedFromOne(localHeader, sourceHeader);
+        return mayBeRewritten && HaveSameRecords(localBatch, sourceBatch);
     }
 
     /// <summary>Compaction keeps a batch's offsets and producer. It may drop the producer of a batch that has no records left.</summary>
-    private static bool MayBeCompactedFromOne(in RecordBatchHeader our, in RecordBatchHeader their) =>
-        (our.BaseOffset, our.LastOffset) == (their.BaseOffset, their.LastOffset)
-        && (IsCompacted(our) || IsCompacted(their))
-        && (our.RecordCount == 0 || their.RecordCount == 0
-            || (our.ProducerId, our.ProducerEpoch, our.BaseSequence) == (their.ProducerId, their.ProducerEpoch, their.BaseSequence));
+    private static bool MayBeCompactedFromOne(in RecordBatchHeader local, in RecordBatchHeader source)
+    {
+        if (local.BaseOffset != source.BaseOffset || local.LastOffset != source.LastOffset)
+        {
+            return false;
+        }
+
+        if (!IsCompacted(local) && !IsCompacted(source))
+        {
+            return false;
+        }
+
+        if (local.RecordCount == 0 || source.RecordCount == 0)
+        {
+            return true;
+        }
+
+        return local.ProducerId == source.ProducerId
+            && local.ProducerEpoch == source.ProducerEpoch
+            && local.BaseSequence == source.BaseSequence;
+    }
 
     private static bool IsCompacted(in RecordBatchHeader header) => header.HasDeleteHorizon || header.RecordCount <= header.LastOffsetDelta;
 
     /// <summary>Whether the offsets that both batches hold have the same keys and values.</summary>
-    private static bool HaveSameRecords(ReadOnlySpan<byte> ours, ReadOnlySpan<byte> theirs)
+    private static bool HaveSameRecords(ReadOnlySpan<byte> localBatch, ReadOnlySpan<byte> sourceBatch)
     {
-        var known = RecordsOf(ours);
-        return RecordsOf(theirs).All(record => !known.TryGetValue(record.Key, out var same) || same == record.Value);
+        var localRecords = RecordsOf(localBatch);
+        return RecordsOf(sourceBatch).All(record => !localRecords.TryGetValue(record.Key, out var localHashes) || localHashes == record.Value);
     }
 
     private static Dictionary<long, (ulong Key, ulong Value)> RecordsOf(ReadOnlySpan<byte> batch)

@@ -5,11 +5,17 @@ using Milena.Wire;
 namespace Milena.Mirroring;
 
 /// <summary>Decides when a source that is Milena should compress its responses, and packs and unpacks such fetches.</summary>
-/// <remarks>It pays where the link holds the mirror back: responses are full, and slow. A compressed response says nothing about that.</remarks>
+/// <remarks>
+/// Compression helps if the link limits the mirror, which shows as full and slow responses. Only uncompressed responses
+/// measure the link.
+/// </remarks>
 internal sealed class LinkCompression(TimeProvider time)
 {
     /// <summary>About 100 Mbit/s, a tenth of what one core compresses.</summary>
     private const int SlowBytesPerSecond = 12_000_000;
+
+    /// <summary>Compression is turned off unless it shrinks a response below this share of its size.</summary>
+    private const double MaxCompressedRatio = 0.9;
 
     /// <summary>After this time the link is measured again.</summary>
     private static readonly TimeSpan DecisionLifetime = TimeSpan.FromMinutes(1);
@@ -30,10 +36,12 @@ internal sealed class LinkCompression(TimeProvider time)
         return new FetchCompressedRequest { FetchVersion = version, Fetch = buffer.ToArray() };
     }
 
-    /// <summary>Notes a response. Only one that follows a full response has surely not waited for records.</summary>
-    public void Measured(long bytes, bool isFull, TimeSpan took)
+    /// <summary>Measures the link by a response that follows a full one: any other may have waited for records.</summary>
+    public void Measured(long bytes, bool isFull, TimeSpan elapsed)
     {
-        if (_wasFull && isFull && !IsDecided && bytes < SlowBytesPerSecond * took.TotalSeconds)
+        var isBacklogged = _wasFull && isFull;
+        var isSlow = bytes < SlowBytesPerSecond * elapsed.TotalSeconds;
+        if (isBacklogged && !IsDecided && isSlow)
         {
             _decidedAt = time.GetTimestamp();
             _pays = true;
@@ -50,25 +58,28 @@ internal sealed class LinkCompression(TimeProvider time)
             throw new InvalidDataException($"It responds with {result.ErrorCode} to a compressed fetch.");
         }
 
-        if (!Compression.TryDecompress(CompressionCodec.Zstd, result.Fetch.Span, Compression.MaxDecompressedBound, out var plain, out var reason))
+        if (!Compression.TryDecompress(CompressionCodec.Zstd, result.Fetch.Span, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             _pays = false;
             throw new InvalidDataException($"Its response cannot be decompressed: {reason}");
         }
 
-        using (plain)
+        using (decompressed)
         {
             // Batches that their producers have compressed gain nothing.
-            _pays &= !_wasFull || result.RecordBytes == 0 || result.Fetch.Length < 0.9 * plain!.Length;
-            var buffer = BytePool.Rent(plain!.Length);
-            plain.Span.CopyTo(buffer);
-            var reader = new ProtocolReader(buffer.AsMemory(0, plain.Length));
-            if (!FetchResponse.TryRead(ref reader, version, out var read))
+            if (_wasFull && result.RecordBytes != 0 && result.Fetch.Length >= MaxCompressedRatio * decompressed!.Length)
+            {
+                _pays = false;
+            }
+
+            var buffer = BytePool.Rent(decompressed!.Length);
+            decompressed.Span.CopyTo(buffer);
+            var reader = new ProtocolReader(buffer.AsMemory(0, decompressed.Length));
+            if (!FetchResponse.TryRead(ref reader, version, out var response))
             {
                 throw new InvalidDataException("It sends no fetch.");
             }
 
-            var response = read;
             response.ThrottleTimeMs = result.ThrottleTimeMs;
             return new Answer<FetchResponse>(response, buffer);
         }

@@ -32,10 +32,16 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         });
     }
 
-    public PartitionProgress? Find(Guid topicId, int partition) =>
-        _partitions.TryGetValue(new ReplicaId(topicId, partition, replicas.BrokerId), out var mirrored) && mirrored.IsLedHere
-            ? mirrored.Progress()
-            : null;
+    public PartitionProgress? Find(Guid topicId, int partition)
+    {
+        var id = new ReplicaId(topicId, partition, replicas.BrokerId);
+        if (!_partitions.TryGetValue(id, out var mirrored) || !mirrored.IsLedHere)
+        {
+            return null;
+        }
+
+        return mirrored.Progress();
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -46,7 +52,11 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
             running = _running;
         }
 
-        await (running ?? Task.CompletedTask).ConfigureAwait(false);
+        if (running is not null)
+        {
+            await running.ConfigureAwait(false);
+        }
+
         await Task.WhenAll(_sources.Values.Select(source => source.DisposeAsync().AsTask())).ConfigureAwait(false);
         _sources.Clear();
     }
@@ -116,34 +126,57 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
 
         foreach (var mirror in image.Mirrors.ByName.Values)
         {
-            var all = 0;
-            var here = 0;
-            foreach (var topic in image.Mirrors.TopicsOf(mirror.Name).Where(topic => topic.IsReadOnly))
+            FollowMirror(image, mirror);
+        }
+    }
+
+    private void FollowMirror(MetadataImage image, MirrorImage mirror)
+    {
+        var fetchingInCluster = 0;
+        var fetchingLocally = 0;
+        foreach (var topic in image.Mirrors.TopicsOf(mirror.Name).Where(topic => topic.IsReadOnly))
+        {
+            var partitionCount = image.FindTopic(topic.Id)?.Partitions.Length ?? 0;
+            var leaderCount = 0;
+            for (var index = 0; index < partitionCount; index++)
             {
-                var count = image.FindTopic(topic.Id)?.Partitions.Length ?? 0;
-                all += topic.IsFetching ? count : 0;
-                for (var index = 0; index < count; index++)
+                if (replicas.Directory.Find(topic.Id, index) is { Leadership: { IsLeader: true } leadership } replica)
                 {
-                    if (replicas.Directory.Find(topic.Id, index) is { Leadership: { IsLeader: true } leadership } replica)
-                    {
-                        here += topic.IsFetching ? 1 : 0;
-                        Follow(mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
-                    }
+                    leaderCount++;
+                    Follow(mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
                 }
             }
 
-            // Each node takes the share of the limit that its partitions stand for, so that nodes need not talk about it.
-            _sources.GetValueOrDefault(mirror.Name)?.Quota.BytesPerSecond = mirror.Settings.MaxBytesPerSecond is { } limit && here > 0
-                ? Math.Max(1, (long)((decimal)limit * here / all))
-                : ReplicationQuota.Unlimited;
+            if (topic.IsFetching)
+            {
+                fetchingInCluster += partitionCount;
+                fetchingLocally += leaderCount;
+            }
         }
+
+        if (_sources.TryGetValue(mirror.Name, out var source))
+        {
+            source.Quota.BytesPerSecond = ComputeLocalRateLimit(mirror, fetchingLocally, fetchingInCluster);
+        }
+    }
+
+    /// <summary>Each node's share of the limit is its share of the partitions, so nodes need not coordinate.</summary>
+    private static long ComputeLocalRateLimit(MirrorImage mirror, int localPartitions, int totalPartitions)
+    {
+        if (mirror.Settings.MaxBytesPerSecond is not { } limit || localPartitions == 0)
+        {
+            return ReplicationQuota.Unlimited;
+        }
+
+        return Math.Max(1, (long)((decimal)limit * localPartitions / totalPartitions));
     }
 
     private void Follow(MirrorImage mirror, MirroredTopic topic, Replica replica, int leaderEpoch, int firstEpoch)
     {
         var source = topic.IsFetching ? SourceOf(mirror) : null;
         var earlier = _partitions.GetValueOrDefault(replica.Id);
-        if (earlier?.Replica == replica && earlier.LeaderEpoch == leaderEpoch && earlier.Source == source && !earlier.IsEnded)
+        var isSameLeadership = earlier?.Replica == replica && earlier.LeaderEpoch == leaderEpoch;
+        if (isSameLeadership && earlier!.Source == source && !earlier.IsEnded)
         {
             return;
         }
@@ -154,6 +187,14 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         source?.Locate(partition, TimeSpan.Zero);
     }
 
-    private MirrorSource SourceOf(MirrorImage mirror) =>
-        _sources.TryGetValue(mirror.Name, out var source) ? source : _sources[mirror.Name] = new MirrorSource(mirror, replicas, logs);
+    private MirrorSource SourceOf(MirrorImage mirror)
+    {
+        if (!_sources.TryGetValue(mirror.Name, out var source))
+        {
+            source = new MirrorSource(mirror, replicas, logs);
+            _sources[mirror.Name] = source;
+        }
+
+        return source;
+    }
 }

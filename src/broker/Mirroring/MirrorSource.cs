@@ -7,11 +7,11 @@ using Milena.Replication;
 
 namespace Milena.Mirroring;
 
-/// <summary>This broker's way to the source of one mirror: finds the leaders there, and hands each partition to the fetcher of its leader.</summary>
-/// <remarks>A partition comes back here after any failure, and waits alone for its next try.</remarks>
+/// <summary>Finds the leaders in one mirror's source cluster, and hands each partition to its leader's fetcher.</summary>
+/// <remarks>A partition comes back here after any failure, and backs off without delaying the others.</remarks>
 internal sealed class MirrorSource : IAsyncDisposable
 {
-    /// <summary>A change of leader costs a few failures, which are nothing to report. These take about three seconds.</summary>
+    /// <summary>A leader change causes a few failures, which are not reported. This many take about 3 seconds.</summary>
     private const int FailuresBeforeReport = 7;
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
@@ -63,8 +63,8 @@ internal sealed class MirrorSource : IAsyncDisposable
         _returned.Notify();
     }
 
-    /// <summary>Takes a partition back after a failure that may pass.</summary>
-    /// <param name="isLasting">True if it will not pass within seconds, and so is reported at once.</param>
+    /// <summary>Takes a partition back after a failure that may be temporary, and retries with a backoff.</summary>
+    /// <param name="isLasting">True if the failure will last longer than seconds, and so is reported at once.</param>
     public void Defer(MirroredPartition partition, string reason, bool isLasting = false)
     {
         partition.Failures = Math.Min(partition.Failures + 1, 2 * FailuresBeforeReport);
@@ -77,14 +77,15 @@ internal sealed class MirrorSource : IAsyncDisposable
         Locate(partition, pause < MaxBackoff ? pause : MaxBackoff);
     }
 
-    /// <summary>Shows why a partition is held up, until it has taken its next response.</summary>
+    /// <summary>Reports why a partition is blocked. The report stays until it has applied its next response.</summary>
     public void Report(MirroredPartition partition, string reason)
     {
         reason = _mirror.Settings.Hide(reason);
         partition.ReportError(reason);
         lock (_gate)
         {
-            if (_stopping.IsCancellationRequested || (_warnedAt is { } at && Time.GetElapsedTime(at) < BetweenWarnings))
+            var warnedRecently = _warnedAt is { } warnedAt && Time.GetElapsedTime(warnedAt) < BetweenWarnings;
+            if (_stopping.IsCancellationRequested || warnedRecently)
             {
                 return;
             }
@@ -118,16 +119,18 @@ internal sealed class MirrorSource : IAsyncDisposable
         MirroringEvents.ChecksKeys(Logger, partition.Replica.TopicPartition, _mirror.Name, partition.Replica.Log.LogEndOffset);
         lock (_gate)
         {
-            var before = _checking;
-            void Failed(Exception error) => Defer(partition, $"Its keys cannot be compared with the source's: {error.Message}");
-            _checking = SupervisedLoop.Ends(Failed).Start(
-                async () =>
-                {
-                    await before.ConfigureAwait(false);
-                    await new DeletedKeyCheck(this, cluster, partition).RunAsync(_stopping.Token).ConfigureAwait(false);
-                },
-                _stopping.Token);
+            var previousCheck = _checking;
+            _checking = SupervisedLoop.Ends(OnCheckFailed).Start(() => RunCheckAsync(previousCheck), _stopping.Token);
         }
+
+        async Task RunCheckAsync(Task previousCheck)
+        {
+            await previousCheck.ConfigureAwait(false);
+            await new DeletedKeyCheck(this, cluster, partition).RunAsync(_stopping.Token).ConfigureAwait(false);
+        }
+
+        void OnCheckFailed(Exception error) =>
+            Defer(partition, $"Its keys cannot be compared with the source's: {error.Message}");
     }
 
     /// <exception cref="InvalidDataException">The response is from another cluster than the one that the mirror was started with.</exception>
@@ -170,13 +173,21 @@ internal sealed class MirrorSource : IAsyncDisposable
             {
                 var isLasting = e is InvalidDataException or FormatException or ClientException { IsRetriable: false };
                 due.ForEach(partition => Defer(partition, e.Message, isLasting));
-                // The brokers that the client has learnt of may be gone for good, or be those of another cluster.
-                await (e is InvalidDataException ? DisconnectAsync() : Task.CompletedTask).ConfigureAwait(false);
+                if (e is InvalidDataException)
+                {
+                    // The brokers that the client has learnt of may be gone for good, or be those of another cluster.
+                    await DisconnectAsync().ConfigureAwait(false);
+                }
+
                 continue;
             }
 
             var topics = metadata.Topics.Where(topic => topic.Name is not null).ToLookup(topic => topic.Name!);
-            due.ForEach(partition => Place(partition, topics[partition.Replica.TopicPartition.Topic].FirstOrDefault()));
+            foreach (var partition in due)
+            {
+                Place(partition, topics[partition.Replica.TopicPartition.Topic].FirstOrDefault());
+            }
+
             await Task.Delay(MinBackoff, Time, _stopping.Token).ConfigureAwait(false);
         }
     }
@@ -186,13 +197,15 @@ internal sealed class MirrorSource : IAsyncDisposable
         lock (_gate)
         {
             var now = Time.GetTimestamp();
-            TimeSpan Left((MirroredPartition Partition, long Since, TimeSpan Pause) one) => one.Pause - Time.GetElapsedTime(one.Since, now);
             _waiting.RemoveAll(entry => entry.Partition.IsEnded);
-            List<MirroredPartition> due = [.. _waiting.Where(entry => Left(entry) <= TimeSpan.Zero).Select(entry => entry.Partition)];
-            _waiting.RemoveAll(entry => Left(entry) <= TimeSpan.Zero);
+            List<MirroredPartition> due = [.. _waiting.Where(entry => GetRemainingPause(entry) <= TimeSpan.Zero).Select(entry => entry.Partition)];
+            _waiting.RemoveAll(entry => GetRemainingPause(entry) <= TimeSpan.Zero);
             // The extra time lets partitions that failed together share one request.
-            untilNext = _waiting.Count == 0 ? Timeout.InfiniteTimeSpan : _waiting.Min(Left) + (MinBackoff / 5);
+            untilNext = _waiting.Count == 0 ? Timeout.InfiniteTimeSpan : _waiting.Min(GetRemainingPause) + (MinBackoff / 5);
             return due;
+
+            TimeSpan GetRemainingPause((MirroredPartition Partition, long Since, TimeSpan Pause) entry) =>
+                entry.Pause - Time.GetElapsedTime(entry.Since, now);
         }
     }
 
@@ -209,11 +222,11 @@ internal sealed class MirrorSource : IAsyncDisposable
             }).Cluster;
         // The client learns the brokers' addresses from this. It keeps no topics: it would ignore leader epochs that have gone back.
         await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
+        var topicNames = partitions.Select(partition => partition.Replica.TopicPartition.Topic).Distinct();
         var request = new MetadataRequest
         {
             AllowAutoTopicCreation = false,
-            Topics = [.. partitions.Select(partition => partition.Replica.TopicPartition.Topic).Distinct()
-                .Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
+            Topics = [.. topicNames.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
         };
         using var response = await _cluster.QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _stopping.Token).ConfigureAwait(false);
         CheckCluster(response.Message);
@@ -226,37 +239,43 @@ internal sealed class MirrorSource : IAsyncDisposable
         if (topic is not { ErrorCode: ErrorCode.None })
         {
             Rejected(partition, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
+            return;
         }
-        else if (partition.SourceTopicId != Guid.Empty && topic.TopicId != partition.SourceTopicId)
+
+        if (partition.SourceTopicId != Guid.Empty && topic.TopicId != partition.SourceTopicId)
         {
             Defer(partition, "The source's topic was deleted and created again. The new one is not copied into this one.", isLasting: true);
+            return;
         }
-        else if (topic.Partitions.Find(responsePartition => responsePartition.PartitionIndex == index) is not { LeaderId: >= 0 } found)
+
+        var metadata = topic.Partitions.Find(responsePartition => responsePartition.PartitionIndex == index);
+        if (metadata is not { LeaderId: >= 0 })
         {
             Defer(partition, "The partition has no leader at the source.");
+            return;
         }
-        else
-        {
-            partition.RestartFollowing(new SourceLeader(found.LeaderId, found.LeaderEpoch, topic.TopicId));
-            if (!_fetchers.TryGetValue(found.LeaderId, out var fetcher))
-            {
-                _fetchers[found.LeaderId] = fetcher = new SourceFetcher(this, _cluster!, found.LeaderId);
-            }
 
-            fetcher.Add(partition);
+        partition.RestartFollowing(new SourceLeader(metadata.LeaderId, metadata.LeaderEpoch, topic.TopicId));
+        if (!_fetchers.TryGetValue(metadata.LeaderId, out var fetcher))
+        {
+            fetcher = new SourceFetcher(this, _cluster!, metadata.LeaderId);
+            _fetchers[metadata.LeaderId] = fetcher;
         }
+
+        fetcher.Add(partition);
     }
 
     /// <summary>Takes a partition back for which the source has responded with an error.</summary>
-    public void Rejected(MirroredPartition partition, ErrorCode error) => Defer(
-        partition,
-        error switch
+    public void Rejected(MirroredPartition partition, ErrorCode error)
+    {
+        var reason = error switch
         {
             ErrorCode.TopicAuthorizationFailed => "The source does not let the mirror's user read the topic.",
             ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => "The source does not have the topic.",
             _ => $"The source responds with {error}.",
-        },
-        isLasting: error == ErrorCode.TopicAuthorizationFailed);
+        };
+        Defer(partition, reason, isLasting: error == ErrorCode.TopicAuthorizationFailed);
+    }
 
     private async Task DisconnectAsync()
     {

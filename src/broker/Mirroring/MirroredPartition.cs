@@ -26,12 +26,12 @@ internal sealed class MirroredPartition(
     private readonly Queue<(long End, int Bytes)> _uncommitted = new();
     private long _uncommittedBytes;
     private (long SourceEnd, long At)? _chased;
-    private volatile Report _report = earlier is null ? new(-1, null, null, null)
-        : source is null ? earlier._report
-        : earlier._report with { Error = null };
+    private volatile Report _report = CreateInitialReport(earlier, isFetching: source is not null);
     private volatile bool _isEnded;
 
-    /// <param name="CompleteAt">With this end, the log has the records for which compaction at the source has removed earlier ones.</param>
+    /// <param name="CompleteAt">
+    /// The end offset at which the log holds the records that replace those that compaction at the source has removed.
+    /// </param>
     private sealed record Report(long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null, long CompleteAt = 0)
     {
         /// <summary>The source's end in its first response to this leader.</summary>
@@ -63,7 +63,7 @@ internal sealed class MirroredPartition(
     /// <summary>The source's log start offset, noted if it is beyond the end here.</summary>
     public long SourceStart { get; set; }
 
-    /// <summary>Failures since the last response that was taken.</summary>
+    /// <summary>Failures since the last response that was applied.</summary>
     public int Failures { get; set; }
 
     /// <summary>Responses in a row in which the source's log ended before this one.</summary>
@@ -74,7 +74,7 @@ internal sealed class MirroredPartition(
 
     /// <summary>Since that timestamp and for that long, the source cannot have removed a tombstone that this log needs; null if unknown.</summary>
     /// <remarks>Unknown after a pause, in which the source may have lowered its <c>delete.retention.ms</c> unseen.</remarks>
-    public (long At, TimeSpan For)? KeysAreSafe { get; set; } = source is null || earlier is { IsEnded: true } ? null : earlier?.KeysAreSafe;
+    public (long At, TimeSpan For)? KeysAreSafe { get; set; } = InheritKeySafety(earlier, isFetching: source is not null);
 
     public bool MayHaveMissedTombstones => KeysAreSafe is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
 
@@ -83,7 +83,7 @@ internal sealed class MirroredPartition(
 
     public void End() => _isEnded = true;
 
-    /// <summary>Whatever happened since the last response, the source's log may be another one now. The next fetch checks that.</summary>
+    /// <summary>The source's log may have diverged since the last response, so the next fetch verifies it.</summary>
     public void RestartFollowing(SourceLeader leader)
     {
         Leader = leader;
@@ -108,8 +108,8 @@ internal sealed class MirroredPartition(
     }
 
     /// <summary>Notes a response of the source whose records, if any, are in the log.</summary>
-    /// <param name="at">The timestamp of the response.</param>
-    public void RecordFetch(int bytes, long sourceEnd, long at)
+    /// <param name="receivedAt">The timestamp of the response.</param>
+    public void RecordFetch(int bytes, long sourceEnd, long receivedAt)
     {
         var end = replica.Log.LogEndOffset;
         var caughtUpAt = _report.CaughtUpAt;
@@ -118,38 +118,65 @@ internal sealed class MirroredPartition(
         ShortResponses = 0;
         if (bytes > 0)
         {
-            ServedAt = at;
+            ServedAt = receivedAt;
             _uncommitted.Enqueue((end, bytes));
             _uncommittedBytes += bytes;
         }
 
         // A busy source is always a little ahead. Reaching its earlier end counts as having been caught up at that time.
-        _chased = end >= sourceEnd ? (sourceEnd, at) : _chased ?? (sourceEnd, at);
-        if (end >= _chased.Value.SourceEnd)
+        var isCaughtUp = end >= sourceEnd;
+        if (isCaughtUp || _chased is null)
         {
-            caughtUpAt = _chased.Value.At;
-            KeysAreSafe = (_chased.Value.At, DeleteRetention);
-            _chased = end >= sourceEnd ? null : (sourceEnd, at);
+            _chased = (sourceEnd, receivedAt);
+        }
+
+        var target = _chased.Value;
+        if (end >= target.SourceEnd)
+        {
+            caughtUpAt = target.At;
+            KeysAreSafe = (target.At, DeleteRetention);
+            _chased = isCaughtUp ? null : (sourceEnd, receivedAt);
         }
 
         var firstSourceEnd = _report.FirstSourceEnd ?? sourceEnd;
-        _report = _report with { SourceEnd = sourceEnd, FirstSourceEnd = firstSourceEnd, HeardAt = at, CaughtUpAt = caughtUpAt, Error = null };
+        _report = _report with { SourceEnd = sourceEnd, FirstSourceEnd = firstSourceEnd, HeardAt = receivedAt, CaughtUpAt = caughtUpAt, Error = null };
     }
 
     public PartitionProgress Progress()
     {
         // In this order, the high watermark is at least the sealed end, and includes the marker of a transaction that no longer shows as open.
         var sealedEpoch = replica.SealedEpoch;
-        var isOpen = replica.Log.FirstUnstableOffset is not null;
+        var hasOpenTransaction = replica.Log.FirstUnstableOffset is not null;
         var end = replica.HighWatermark;
         var report = _report;
 
         // Positions are released once a leader has caught up, so the followers must have those records too.
-        var caughtUpAgo = end >= report.FirstSourceEnd ? Ago(report.CaughtUpAt) : null;
-        return new PartitionProgress(report.SourceEnd, end, isOpen, Ago(report.HeardAt), caughtUpAgo, report.Error, sealedEpoch)
+        var isFirstEndCommitted = report.FirstSourceEnd is { } firstSourceEnd && end >= firstSourceEnd;
+        var caughtUpAgo = isFirstEndCommitted ? Ago(report.CaughtUpAt) : null;
+        return new PartitionProgress(report.SourceEnd, end, hasOpenTransaction, Ago(report.HeardAt), caughtUpAgo, report.Error, sealedEpoch)
         {
             Notice = end < report.CompleteAt ? MirrorNotices.Compacted : report.Notice,
         };
+    }
+
+    private static Report CreateInitialReport(MirroredPartition? earlier, bool isFetching)
+    {
+        if (earlier is null)
+        {
+            return new Report(SourceEnd: -1, HeardAt: null, CaughtUpAt: null, Error: null);
+        }
+
+        return isFetching ? earlier._report with { Error = null } : earlier._report;
+    }
+
+    private static (long At, TimeSpan For)? InheritKeySafety(MirroredPartition? earlier, bool isFetching)
+    {
+        if (!isFetching || earlier is null || earlier.IsEnded)
+        {
+            return null;
+        }
+
+        return earlier.KeysAreSafe;
     }
 
     private TimeSpan? Ago(long? timestamp) => timestamp is { } at ? time.GetElapsedTime(at) : null;

@@ -26,9 +26,11 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     /// <summary>Waits until the mirror's rate and the source's own quota allow the next fetch.</summary>
     public async Task WaitForQuotaAsync(CancellationToken cancellation)
     {
-        for (var pause = _throttle; pause > TimeSpan.Zero || (pause = source.Quota.Pause) > TimeSpan.Zero; pause = TimeSpan.Zero)
+        var pause = _throttle > TimeSpan.Zero ? _throttle : source.Quota.Pause;
+        while (pause > TimeSpan.Zero)
         {
             await Task.Delay(pause, source.Time, cancellation).ConfigureAwait(false);
+            pause = source.Quota.Pause;
         }
 
         _throttle = TimeSpan.Zero;
@@ -37,6 +39,28 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     /// <param name="wanted">In the order in which the source fills its response. Only the first with records may exceed the limits.</param>
     public async Task<Answer<FetchResponse>> FetchAsync(
         IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait, CancellationToken cancellation)
+    {
+        var request = CreateFetchRequest(wanted, maxWait);
+        var startedAt = source.Time.GetTimestamp();
+        var response = await FetchAsync(request, cancellation).ConfigureAwait(false);
+        if (response.Message.ErrorCode != ErrorCode.None)
+        {
+            response.Dispose();
+            throw new IOException($"It responds with {response.Message.ErrorCode}.");
+        }
+
+        var bytes = response.Message.Responses
+            .Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
+        source.Quota.Record(bytes);
+        _throttle = TimeSpan.FromMilliseconds(Math.Max(0, response.Message.ThrottleTimeMs));
+        var elapsed = source.Time.GetElapsedTime(startedAt);
+        var isFull = bytes > Math.Min(_maxBytes, MaxPartitionBytes) / 2;
+        _compression.Measured(bytes, isFull, elapsed);
+        AdjustFetchLimit(bytes, elapsed);
+        return response;
+    }
+
+    private FetchRequest CreateFetchRequest(IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait)
     {
         var limit = (int)Math.Clamp(source.Quota.BytesPerSecond / 4, 1, _maxBytes);
         var request = new FetchRequest { MaxWaitMs = (int)maxWait.TotalMilliseconds, MinBytes = 1, MaxBytes = WithinBuffer(limit) };
@@ -58,49 +82,47 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
             });
         }
 
-        var began = source.Time.GetTimestamp();
-        var response = await FetchAsync(request, cancellation).ConfigureAwait(false);
-        if (response.Message.ErrorCode != ErrorCode.None)
-        {
-            response.Dispose();
-            throw new IOException($"It responds with {response.Message.ErrorCode}.");
-        }
+        return request;
+    }
 
-        var bytes = response.Message.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
-        source.Quota.Record(bytes);
-        _throttle = TimeSpan.FromMilliseconds(Math.Max(0, response.Message.ThrottleTimeMs));
-        var took = source.Time.GetElapsedTime(began);
-        var isFull = bytes > Math.Min(_maxBytes, MaxPartitionBytes) / 2;
-        _compression.Measured(bytes, isFull, took);
-        _maxBytes = took > SlowResponse ? Math.Max(MinFetchLimit, _maxBytes / 4) : bytes > _maxBytes / 2 ? Math.Min(MaxBytes,
-            2 * _maxBytes) : _maxBytes;
-        return response;
+    private void AdjustFetchLimit(long responseBytes, TimeSpan elapsed)
+    {
+        if (elapsed > SlowResponse)
+        {
+            _maxBytes = Math.Max(MinFetchLimit, _maxBytes / 4);
+        }
+        else if (responseBytes > _maxBytes / 2)
+        {
+            _maxBytes = Math.Min(MaxBytes, 2 * _maxBytes);
+        }
     }
 
     /// <summary>The log start offsets of partitions.</summary>
     public async Task<ILookup<TopicPartition, ListOffsetsResponse.ListOffsetsPartitionResponse>> StartsAsync(
         IEnumerable<MirroredPartition> partitions, CancellationToken cancellation)
     {
+        var byTopic = partitions.GroupBy(partition => partition.Replica.TopicPartition.Topic);
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
             TimeoutMs = (int)cluster.Options.RequestTimeout.TotalMilliseconds / 2,
-            Topics = [.. partitions.GroupBy(partition => partition.Replica.TopicPartition.Topic)
-                .Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
-                {
-                    PartitionIndex = partition.Replica.TopicPartition.Partition,
-                    CurrentLeaderEpoch = partition.Leader.LeaderEpoch,
-                    Timestamp = Earliest,
-                })],
-            })],
+            Topics = [.. byTopic.Select(CreateListOffsetsTopic)],
         };
         using var response = await RequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
         return response.Message.Topics
             .SelectMany(topic => topic.Partitions.Select(partition => (Name: new TopicPartition(topic.Name, partition.PartitionIndex), partition)))
             .ToLookup(found => found.Name, found => found.partition);
+    }
+
+    private static ListOffsetsRequest.ListOffsetsTopic CreateListOffsetsTopic(IGrouping<string, MirroredPartition> topic)
+    {
+        var partitions = topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
+        {
+            PartitionIndex = partition.Replica.TopicPartition.Partition,
+            CurrentLeaderEpoch = partition.Leader.LeaderEpoch,
+            Timestamp = Earliest,
+        });
+        return new() { Name = topic.Key, Partitions = [.. partitions] };
     }
 
     /// <summary>The next request opens a new connection.</summary>
@@ -138,8 +160,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         if (_connection is null)
         {
             _connection = await cluster.ConnectAsync(broker, use, cancellation).ConfigureAwait(false);
-            var identity = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
-            using var response = await _connection.AskAsync<MetadataResponse>(ApiKey.Metadata, identity, timeout, cancellation).ConfigureAwait(false);
+            var clusterIdRequest = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
+            using var response = await _connection.AskAsync<MetadataResponse>(ApiKey.Metadata, clusterIdRequest, timeout, cancellation).ConfigureAwait(false);
             source.CheckCluster(response.Message);
         }
 

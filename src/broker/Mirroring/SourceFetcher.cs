@@ -9,7 +9,10 @@ using Milena.Storage;
 namespace Milena.Mirroring;
 
 /// <summary>Copies the partitions that one broker of the source leads, in a loop over one connection.</summary>
-/// <remarks>The next fetch leaves when all batches of the last one are in their logs. A partition that fails goes back to the source alone.</remarks>
+/// <remarks>
+/// The next fetch is sent when all batches of the last one are in their logs. A partition that fails is handed back to
+/// the <see cref="MirrorSource"/>, and the others continue.
+/// </remarks>
 internal sealed class SourceFetcher : IAsyncDisposable
 {
     /// <summary>A new leader at the source may need a moment until it serves all of its log.</summary>
@@ -73,27 +76,40 @@ internal sealed class SourceFetcher : IAsyncDisposable
         {
             await _connection.WaitForQuotaAsync(_stopping.Token).ConfigureAwait(false);
             var added = _added.Next();
-            var all = Current();
-            if (all.Count == 0)
+            var partitions = Current();
+            if (partitions.Count == 0)
             {
                 await _connection.CloseAsync().ConfigureAwait(false);
                 await added.WaitAsync(_stopping.Token).ConfigureAwait(false);
                 continue;
             }
 
-            List<PartitionRequest> requests =
-                [.. all.Where(partition => !WaitsForFollowers(partition)).OrderBy(partition => partition.ServedAt).Select(RequestOf)];
+            var requests = partitions
+                .Where(partition => !WaitsForFollowers(partition))
+                .OrderBy(partition => partition.ServedAt)
+                .Select(RequestOf)
+                .ToList();
             try
             {
-                await (requests.Count == 0
-                    ? Task.Delay(ShortPoll, _source.Time, _stopping.Token)
-                    : FetchAsync(requests, requests.Count < all.Count ? ShortPoll : LongPoll)).ConfigureAwait(false);
+                if (requests.Count == 0)
+                {
+                    await Task.Delay(ShortPoll, _source.Time, _stopping.Token).ConfigureAwait(false);
+                }
+                else
+                {
+                    var maxWait = requests.Count < partitions.Count ? ShortPoll : LongPoll;
+                    await FetchAsync(requests, maxWait).ConfigureAwait(false);
+                }
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
             {
                 _cluster.MarkUnresponsive(_broker);
                 await _connection.CloseAsync().ConfigureAwait(false);
-                Current().ForEach(partition => _source.Defer(Release(partition), $"Broker {_broker} of the source cannot be read: {e.Message}"));
+                foreach (var partition in Current())
+                {
+                    _source.Defer(Release(partition), $"Broker {_broker} of the source cannot be read: {e.Message}");
+                }
+
                 if (!Errors.IsLostConnection(e) && e is not NotSupportedException)
                 {
                     throw;
@@ -104,13 +120,13 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     private bool WaitsForFollowers(MirroredPartition partition)
     {
-        var waits = partition.WaitsForFollowers();
-        if (waits && partition.Progress() is { Error: null } progress && progress.HeardAgo > SlowFollowers)
+        var isWaiting = partition.WaitsForFollowers();
+        if (isWaiting && partition.Progress() is { Error: null } progress && progress.HeardAgo > SlowFollowers)
         {
             _source.Report(partition, "The partition's followers here do not confirm its records.");
         }
 
-        return waits;
+        return isWaiting;
     }
 
     private List<MirroredPartition> Current()
@@ -135,30 +151,49 @@ internal sealed class SourceFetcher : IAsyncDisposable
     private static PartitionRequest RequestOf(MirroredPartition partition)
     {
         var end = partition.Replica.Log.LogEndOffset;
-        return new PartitionRequest(
-            partition, end, end == 0 || partition.SourceStart > end ? partition.SourceStart : partition.VerifiedEnd == end ? end : end - 1);
+        if (end == 0 || partition.SourceStart > end)
+        {
+            return new PartitionRequest(partition, end, partition.SourceStart);
+        }
+
+        // Until the log end is verified, the last batch is fetched again for comparison with the local one.
+        var fetchOffset = partition.VerifiedEnd == end ? end : end - 1;
+        return new PartitionRequest(partition, end, fetchOffset);
+    }
+
+    /// <summary>Responses of old sources name topics, and those of new sources give their ids.</summary>
+    private static Dictionary<Guid, string> MapTopicIdsToNames(List<PartitionRequest> requests)
+    {
+        var names = new Dictionary<Guid, string>();
+        foreach (var topic in requests.GroupBy(fetch => fetch.Partition.Replica.TopicPartition.Topic))
+        {
+            var topicId = topic.First().Partition.Leader.TopicId;
+            if (topicId != Guid.Empty)
+            {
+                names.TryAdd(topicId, topic.Key);
+            }
+        }
+
+        return names;
     }
 
     private async Task FetchAsync(List<PartitionRequest> requests, TimeSpan maxWait)
     {
-        // Old sources name topics, and new ones give their ids.
-        var asked = requests.ToLookup(fetch => fetch.Partition.Replica.TopicPartition.Topic);
-        var names = asked.Select(topic => (topic.First().Partition.Leader.TopicId, topic.Key)).Where(topic => topic.TopicId != Guid.Empty)
-            .DistinctBy(topic => topic.TopicId).ToDictionary();
-        var open = requests.DistinctBy(fetch => fetch.Partition.Replica.TopicPartition)
+        var topicNames = MapTopicIdsToNames(requests);
+        var unanswered = requests.DistinctBy(fetch => fetch.Partition.Replica.TopicPartition)
             .ToDictionary(fetch => fetch.Partition.Replica.TopicPartition);
-        var steps = new List<Task>();
+        var appends = new List<Task>();
         var outOfRange = new List<PartitionRequest>();
-        using (var response = await _connection.FetchAsync(requests.Select(fetch => (fetch.Partition, fetch.Offset)), maxWait,
-            _stopping.Token)
-            .ConfigureAwait(false))
+        var fetchOffsets = requests.Select(fetch => (fetch.Partition, fetch.Offset));
+        using (var response = await _connection.FetchAsync(fetchOffsets, maxWait, _stopping.Token).ConfigureAwait(false))
         {
-            var at = _source.Time.GetTimestamp();
+            var receivedAt = _source.Time.GetTimestamp();
             foreach (var topic in response.Message.Responses)
             {
                 foreach (var data in topic.Partitions)
                 {
-                    if (!open.Remove(new TopicPartition(names.GetValueOrDefault(topic.TopicId, topic.Topic), data.PartitionIndex), out var request))
+                    var topicName = topicNames.GetValueOrDefault(topic.TopicId, topic.Topic);
+                    if (!unanswered.Remove(new TopicPartition(topicName, data.PartitionIndex), out var request))
                     {
                         continue;
                     }
@@ -173,20 +208,23 @@ internal sealed class SourceFetcher : IAsyncDisposable
                     }
                     else
                     {
-                        steps.Add(TakeAsync(request, data, at));
+                        appends.Add(TakeAsync(request, data, receivedAt));
                     }
                 }
             }
 
             // Not cancelled: the replicas read the response's buffer until they have replied.
-            await Task.WhenAll(steps).ConfigureAwait(false);
+            await Task.WhenAll(appends).ConfigureAwait(false);
         }
 
         if (outOfRange.Count > 0)
         {
             var starts = await _connection.StartsAsync(outOfRange.Select(fetch => fetch.Partition), _stopping.Token)
                 .ConfigureAwait(false);
-            outOfRange.ForEach(request => TakeStart(request, starts[request.Partition.Replica.TopicPartition].FirstOrDefault()));
+            foreach (var request in outOfRange)
+            {
+                TakeStart(request, starts[request.Partition.Replica.TopicPartition].FirstOrDefault());
+            }
         }
     }
 
@@ -197,17 +235,24 @@ internal sealed class SourceFetcher : IAsyncDisposable
         if (start is not { ErrorCode: ErrorCode.None })
         {
             _source.Rejected(Release(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
+            return;
         }
-        else if (start.Offset >= 0 && (end == 0 ? start.Offset != request.Offset : start.Offset > Math.Max(end, request.Offset)))
+
+        if (start.Offset >= 0 && MustFetchFromSourceStart(request, start.Offset))
         {
             partition.SourceStart = start.Offset;
+            return;
         }
-        else if (start.Offset == end && request.Offset < end)
+
+        if (start.Offset == end && request.Offset < end)
         {
             // The source has deleted exactly what is copied, so nothing is left to compare.
             partition.VerifiedEnd = end;
+            return;
         }
-        else if (++partition.ShortResponses < ShortResponsesBeforeStop || end == 0)
+
+        partition.ShortResponses++;
+        if (partition.ShortResponses < ShortResponsesBeforeStop || end == 0)
         {
             _source.Rejected(Release(partition), ErrorCode.OffsetOutOfRange);
         }
@@ -217,11 +262,21 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private async Task TakeAsync(PartitionRequest request, FetchResponse.PartitionData data, long at)
+    private static bool MustFetchFromSourceStart(PartitionRequest request, long sourceStart)
+    {
+        if (request.End == 0)
+        {
+            return sourceStart != request.Offset;
+        }
+
+        return sourceStart > Math.Max(request.End, request.Offset);
+    }
+
+    private async Task TakeAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         try
         {
-            await TakeBatchesAsync(request, data, at).ConfigureAwait(false);
+            await TakeBatchesAsync(request, data, receivedAt).ConfigureAwait(false);
         }
         catch (Exception e) when (e is LogIOException or InvalidDataException or ObjectDisposedException)
         {
@@ -229,7 +284,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private async Task TakeBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long at)
+    private async Task TakeBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         var partition = request.Partition;
         var end = request.End;
@@ -243,7 +298,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
             return;
         }
 
-        if (batches.First is null && request.Offset != end && (request.Offset < end || data.HighWatermark > request.Offset))
+        var refetchesLastBatch = request.Offset < end;
+        var skipsToExistingRecords = request.Offset > end && data.HighWatermark > request.Offset;
+        if (batches.First is null && (refetchesLastBatch || skipsToExistingRecords))
         {
             WaitForFirstBatch(request, data.HighWatermark);
             return;
@@ -264,7 +321,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         if (request.End == 0 || request.End != end)
         {
             // No earlier value of a key is here, so no tombstone can be missed.
-            partition.KeysAreSafe = (at, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
+            partition.KeysAreSafe = (receivedAt, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
         }
 
         if (batches.First is { } first && first.BaseOffset < end)
@@ -275,13 +332,11 @@ internal sealed class SourceFetcher : IAsyncDisposable
                 return;
             }
 
-            (bytes, batches) = (bytes[first.SizeInBytes..], batches with { Bytes = batches.Bytes - first.SizeInBytes });
+            bytes = bytes[first.SizeInBytes..];
+            batches = batches with { Bytes = batches.Bytes - first.SizeInBytes };
         }
 
-        var lacksLastBatch = request.Offset < end && batches.First?.BaseOffset >= end && partition.CheckedEnd != end;
-        // The gap shows compaction, whatever cleanup.policy says here: settings arrive later than records. A tiered log is never compacted.
-        var mayLackTombstones = batches.HasGaps && !log.Settings.RemoteStorageEnable && partition.MayHaveMissedTombstones;
-        if (log.LogStartOffset < end && (lacksLastBatch || mayLackTombstones))
+        if (NeedsKeyCheck(request, batches, log, end))
         {
             _source.CheckKeys(Release(partition), _cluster);
             return;
@@ -292,12 +347,32 @@ internal sealed class SourceFetcher : IAsyncDisposable
             partition.RecordCompaction(data.HighWatermark);
         }
 
-        if ((batches.Bytes == 0 && data.LogStartOffset <= log.LogStartOffset)
-            || await RequestAsync(partition, reply => new ReplicaActor.AppendMirrored(
-                partition.LeaderEpoch, end, bytes[..batches.Bytes], data.LogStartOffset, reply)).ConfigureAwait(false))
+        if (batches.Bytes != 0 || data.LogStartOffset > log.LogStartOffset)
         {
-            partition.RecordFetch(batches.Bytes, data.HighWatermark, at);
+            var isAppended = await RequestAsync(partition, CreateAppend).ConfigureAwait(false);
+            if (!isAppended)
+            {
+                return;
+            }
         }
+
+        partition.RecordFetch(batches.Bytes, data.HighWatermark, receivedAt);
+
+        ReplicaActor.AppendMirrored CreateAppend(TaskCompletionSource<AppendOutcome> reply) =>
+            new(partition.LeaderEpoch, end, bytes[..batches.Bytes], data.LogStartOffset, reply);
+    }
+
+    /// <summary>Whether compaction at the source may hide a difference between the logs.</summary>
+    private static bool NeedsKeyCheck(PartitionRequest request, FetchedBatches batches, Log log, long end)
+    {
+        var partition = request.Partition;
+        var startsAfterLocalLog = batches.First is { } first && first.BaseOffset >= end;
+        var lacksLastBatch = request.Offset < end && startsAfterLocalLog && partition.CheckedEnd != end;
+        // The gap shows compaction, whatever cleanup.policy says here: settings arrive later than records.
+        // A tiered log is never compacted.
+        var mayLackTombstones = batches.HasGaps && !log.Settings.RemoteStorageEnable && partition.MayHaveMissedTombstones;
+        var hasLocalRecords = log.LogStartOffset < end;
+        return hasLocalRecords && (lacksLastBatch || mayLackTombstones);
     }
 
     /// <summary>Lets the log begin at the source's start. It drops only records that the source has deleted too.</summary>
@@ -335,12 +410,17 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <returns>False if the replica has refused. The partition is given back then.</returns>
-    private async Task<bool> RequestAsync(MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> message)
+    private async Task<bool> RequestAsync(MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
     {
         var reply = new TaskCompletionSource<AppendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
-        partition.Replica.Actor.Tell(message(reply), ActorRefs.NoSender);
+        partition.Replica.Actor.Tell(createMessage(reply), ActorRefs.NoSender);
         await Task.WhenAny(reply.Task, partition.Replica.Ended).ConfigureAwait(false);
-        var outcome = reply.Task.IsCompleted ? await reply.Task.ConfigureAwait(false) : AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower);
+        var outcome = AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower);
+        if (reply.Task.IsCompleted)
+        {
+            outcome = await reply.Task.ConfigureAwait(false);
+        }
+
         if (outcome.Error != ErrorCode.None)
         {
             _source.Defer(Release(partition), outcome.Message ?? $"The replica here responds with {outcome.Error}.");

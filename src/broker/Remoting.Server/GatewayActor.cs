@@ -22,16 +22,7 @@ public sealed class GatewayActor : ReceiveActor
         _settings = settings;
         Receive<OpenSession>(Open);
         Receive<Terminated>(ended => Ended(ended.ActorRef));
-        Receive<Drain>(_ =>
-        {
-            _drains = Sender;
-            foreach (var session in _sessions.Values)
-            {
-                session.Tell(Drain.Instance, Self);
-            }
-
-            ReportWhenDrained();
-        });
+        Receive<Drain>(_ => DrainSessions());
         Receive<ISessionMessage>(_ => { });
     }
 
@@ -53,9 +44,9 @@ public sealed class GatewayActor : ReceiveActor
 
     private void Open(OpenSession open)
     {
-        if (_sessions.TryGetValue(Sender, out var known))
+        if (_sessions.TryGetValue(Sender, out var existingSession))
         {
-            known.Forward(open);
+            existingSession.Forward(open);
         }
         else if (RejectionReason(open) is { } reason)
         {
@@ -64,29 +55,64 @@ public sealed class GatewayActor : ReceiveActor
         }
         else
         {
-            var id = $"{_services.ListenerName}-{++_opened}";
-            var window = _sessions.Count < _services.MaxWideSessions ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
+            _opened++;
+            var id = $"{_services.ListenerName}-{_opened}";
+            var getsFullWindow = _sessions.Count < _services.MaxWideSessions;
+            var window = getsFullWindow ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
             var session = Context.ActorOf(GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
             Context.Watch(session);
             _sessions[Sender] = session;
         }
     }
 
-    private string? RejectionReason(OpenSession open) =>
-        _drains is not null ? "the node is stopping"
-        : _services.Closed() is { } closed ? closed
-        : open.MinVersion > SessionSettings.MaxVersion
-            ? $"the client needs version {open.MinVersion} of the session's messages, and the node knows none above {SessionSettings.MaxVersion}"
-        : open.MaxVersion < SessionSettings.MinVersion
-            ? $"the client knows no version of the session's messages above {open.MaxVersion}, and the node none below {SessionSettings.MinVersion}"
-        : _sessions.Count >= _services.MaxSessions ? $"the node has {_services.MaxSessions} sessions, which are as many as it takes"
-        : null;
+    private string? RejectionReason(OpenSession open)
+    {
+        if (_drains is not null)
+        {
+            return "the node is stopping";
+        }
+
+        if (_services.Closed() is { } closedReason)
+        {
+            return closedReason;
+        }
+
+        if (open.MinVersion > SessionSettings.MaxVersion)
+        {
+            return $"the client needs version {open.MinVersion} of the session's messages, "
+                + $"and the node knows none above {SessionSettings.MaxVersion}";
+        }
+
+        if (open.MaxVersion < SessionSettings.MinVersion)
+        {
+            return $"the client knows no version of the session's messages above {open.MaxVersion}, "
+                + $"and the node none below {SessionSettings.MinVersion}";
+        }
+
+        if (_sessions.Count >= _services.MaxSessions)
+        {
+            return $"the node has {_services.MaxSessions} sessions, which are as many as it takes";
+        }
+
+        return null;
+    }
+
+    private void DrainSessions()
+    {
+        _drains = Sender;
+        foreach (var session in _sessions.Values)
+        {
+            session.Tell(Drain.Instance, Self);
+        }
+
+        ReportWhenDrained();
+    }
 
     private void Ended(IActorRef session)
     {
-        foreach (var (client, its) in _sessions)
+        foreach (var (client, clientSession) in _sessions)
         {
-            if (its.Equals(session))
+            if (clientSession.Equals(session))
             {
                 _sessions.Remove(client);
                 break;

@@ -7,7 +7,7 @@ namespace Milena.Remoting.Server;
 /// <param name="ListenerName">The listener name under which brokers register their Akka remoting addresses. Responses name those addresses.</param>
 /// <param name="Limits">The limits for one request, and for each client's requests in progress.</param>
 /// <param name="Memory">The budget that the requests of all clients share.</param>
-/// <param name="OnDiskThread">Runs what may wait for a disk on a thread that has nothing else to do.</param>
+/// <param name="OnDiskThread">Runs work that may block on a disk on a dedicated thread.</param>
 public sealed record GatewayServices(
     IRequestDispatcher Dispatcher, string ListenerName, NetworkSettings Limits, ByteBudget Memory, Func<Action, Task> OnDiskThread,
     TimeProvider Time, ILogger Log)

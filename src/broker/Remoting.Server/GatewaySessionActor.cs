@@ -47,18 +47,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         _responses = new OutgoingPieces(piece => client.Tell(piece, self), Math.Min(window, open.Window));
         _session = new RequestSession(id, client.Path.Address.Host ?? "127.0.0.1", services, _requests, _responses);
 
-        Receive<Piece>(piece =>
-        {
-            _lastContact = Now;
-            if (_credit.WhyRefused(piece) is { } wrong)
-            {
-                End(wrong);
-            }
-            else
-            {
-                _requests.Add(piece);
-            }
-        });
+        Receive<Piece>(OnPieceReceived);
         Receive<BytesTaken>(taken =>
         {
             _lastContact = Now;
@@ -66,25 +55,10 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         });
         Receive<OpenSession>(_ => SendSessionOpened());
         Receive<SessionEnded>(ended => OnClientLost(ended.Reason));
-        Receive<AssociationEvent>(
-            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == client.Path.Address,
-            lost => OnClientLost(
-                lost is AssociationErrorEvent error ? $"the client cannot be reached: {error.Cause.Message}" : "the connection is lost"));
-        Receive<AssociationEvent>(_ => { });
+        Receive<AssociationEvent>(OnAssociationEvent);
         Receive<Check>(_ => MaintainClient());
         Receive<GatewayActor.Drain>(_ => _requests.Complete());
-        Receive<Served>(served =>
-        {
-            if (served.Reason is { } reason)
-            {
-                End(reason);
-            }
-            else
-            {
-                _closeReason = "the node is stopping";
-                Context.Stop(Self);
-            }
-        });
+        Receive<Served>(OnRequestsServed);
         Receive<Status.Failure>(failure =>
         {
             GatewayLog.SessionFailed(_services.Log, failure.Cause, _id);
@@ -130,6 +104,43 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     }
 
     private void SendSessionOpened() => _client.Tell(new SessionOpened(_version, _window), Self);
+
+    private void OnPieceReceived(Piece piece)
+    {
+        _lastContact = Now;
+        if (_credit.WhyRefused(piece) is { } reason)
+        {
+            End(reason);
+            return;
+        }
+
+        _requests.Add(piece);
+    }
+
+    private void OnAssociationEvent(AssociationEvent change)
+    {
+        switch (change)
+        {
+            case AssociationErrorEvent error when error.RemoteAddress == _client.Path.Address:
+                OnClientLost($"the client cannot be reached: {error.Cause.Message}");
+                break;
+            case DisassociatedEvent when change.RemoteAddress == _client.Path.Address:
+                OnClientLost("the connection is lost");
+                break;
+        }
+    }
+
+    private void OnRequestsServed(Served served)
+    {
+        if (served.Reason is { } reason)
+        {
+            End(reason);
+            return;
+        }
+
+        _closeReason = "the node is stopping";
+        Context.Stop(Self);
+    }
 
     private void MaintainClient()
     {

@@ -17,8 +17,15 @@ internal sealed class IncomingPieces(Action<int> taken)
 
     /// <summary>One reader at a time.</summary>
     /// <returns>0 at the end.</returns>
-    public ValueTask<int> ReceiveAsync(Memory<byte> destination) =>
-        _rest.IsEmpty && !TryNext() ? new ValueTask<int>(WaitAsync(destination)) : ValueTask.FromResult(Take(destination));
+    public ValueTask<int> ReceiveAsync(Memory<byte> destination)
+    {
+        if (_rest.IsEmpty && !TryNext())
+        {
+            return new ValueTask<int>(WaitAsync(destination));
+        }
+
+        return ValueTask.FromResult(Take(destination));
+    }
 
     private async Task<int> WaitAsync(Memory<byte> destination)
     {

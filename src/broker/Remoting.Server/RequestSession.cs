@@ -42,8 +42,18 @@ internal sealed class RequestSession
     }
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan Withholding =>
-        _arriving is { IsWaiting: false } ? _services.Time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
+    public TimeSpan Withholding
+    {
+        get
+        {
+            if (_arriving is not { IsWaiting: false })
+            {
+                return TimeSpan.Zero;
+            }
+
+            return _services.Time.GetElapsedTime(Interlocked.Read(ref _lastActivity));
+        }
+    }
 
     /// <summary>Runs until no more requests come, and those that were started are served; or until one of them ends the session.</summary>
     /// <returns>Why the session must end; null if the client or the node ended the stream of requests normally.</returns>
@@ -51,7 +61,8 @@ internal sealed class RequestSession
     {
         var writing = WriteResponsesAsync();
         // A failed request must end the session even while the reader waits for the next request.
-        var reason = await await Task.WhenAny(ReadRequestsAsync(), _failed.Task);
+        var firstCompleted = await Task.WhenAny(ReadRequestsAsync(), _failed.Task);
+        var reason = await firstCompleted;
         // Make waiting fetches and group requests respond now.
         await _closed.CancelAsync();
         if (reason is null)
@@ -80,9 +91,9 @@ internal sealed class RequestSession
         while (await _requests.HasAsync(sizeof(int)))
         {
             var size = _requests.TakeSize();
-            if (RequestRules.RejectionReason(size, _services.Limits.MaxRequestBytes) is { } wrongSize)
+            if (RequestRules.RejectionReason(size, _services.Limits.MaxRequestBytes) is { } sizeError)
             {
-                return wrongSize;
+                return sizeError;
             }
 
             if (!await _requests.HasAsync(sizeof(short)))
@@ -131,9 +142,16 @@ internal sealed class RequestSession
     {
         try
         {
-            var message = request is null
-                ? _services.Dispatcher.UnsupportedApiVersions()
-                : await _services.Dispatcher.DispatchAsync(context, request);
+            IResponseMessage? message;
+            if (request is null)
+            {
+                message = _services.Dispatcher.UnsupportedApiVersions();
+            }
+            else
+            {
+                message = await _services.Dispatcher.DispatchAsync(context, request);
+            }
+
             if (message is not null && _ready.Writer.TryWrite((context, message)))
             {
                 return;
@@ -174,7 +192,7 @@ internal sealed class RequestSession
 
     private async Task AllRespondedAsync()
     {
-        for (var place = 0; place < _services.MaxRequests; place++)
+        for (var slot = 0; slot < _services.MaxRequests; slot++)
         {
             await _places.WaitAsync();
         }
@@ -201,7 +219,8 @@ internal sealed class RequestSession
             {
                 // No response can follow a partial one, so the session ends.
                 _responses.End(e);
-                _failed.TrySetResult(e is IOException ? e.Message : FailureReason(e, context));
+                var reason = e is IOException ? e.Message : FailureReason(e, context);
+                _failed.TrySetResult(reason);
             }
             finally
             {
@@ -221,11 +240,12 @@ internal sealed class RequestSession
         {
             await _responses.WriteAsync(encoded.Written[position..attachment.Position]);
             position = attachment.Position;
-            for (var sent = 0; sent < attachment.Source.Length;)
+            var sent = 0;
+            while (sent < attachment.Source.Length)
             {
-                var free = _responses.Free;
-                var read = await RecordsReader.ReadAsync(
-                    attachment.Source, sent, free[..Math.Min(free.Length, attachment.Source.Length - sent)], _services.OnDiskThread);
+                var freeSpace = _responses.Free;
+                var destination = freeSpace[..Math.Min(freeSpace.Length, attachment.Source.Length - sent)];
+                var read = await RecordsReader.ReadAsync(attachment.Source, sent, destination, _services.OnDiskThread);
                 sent += read;
                 await _responses.AdvanceAsync(read);
             }

@@ -31,21 +31,21 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
     /// <returns>The replica's earlier item that this item replaces, if any.</returns>
     protected T? Put(ReplicaId id, T item)
     {
-        T? before;
+        T? replacedItem;
         lock (_gate)
         {
-            before = _open.GetValueOrDefault(id);
+            replacedItem = _open.GetValueOrDefault(id);
             _open[id] = item;
             if (_sending || _stopped.IsCancellationRequested)
             {
-                return before;
+                return replacedItem;
             }
 
             _sending = true;
         }
 
         _ = SupervisedLoop.Restarts((error, _) => Pending(_open.Count, error.Message)).Start(SendAllAsync, _stopped.Token);
-        return before;
+        return replacedItem;
     }
 
     protected T? Find(ReplicaId id)
@@ -69,7 +69,7 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
     {
         lock (_gate)
         {
-            if (_open.TryGetValue(id, out var open) && ReferenceEquals(open, item))
+            if (_open.TryGetValue(id, out var pendingItem) && ReferenceEquals(pendingItem, item))
             {
                 _open.Remove(id);
             }
@@ -84,7 +84,10 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
             var responded = false;
             try
             {
-                responded = brokerEpoch() is { } epoch && await RequestAsync(batch, epoch, Timeout).ConfigureAwait(false);
+                if (brokerEpoch() is { } epoch)
+                {
+                    responded = await RequestAsync(batch, epoch, Timeout).ConfigureAwait(false);
+                }
             }
             catch (Exception e)
             {

@@ -12,10 +12,12 @@ namespace Milena.Replication;
 /// </remarks>
 public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
 {
-    private const long InTouch = long.MinValue, Never = long.MinValue;
+    private const long InTouch = long.MinValue;
+    private const long Never = long.MinValue;
 
     /// <summary>A second by default: the time in which new metadata arrives. A stall that short never costs a leadership.</summary>
-    private readonly TimeSpan _window = timeouts.QuorumRequest < timeouts.ControllerContact ? timeouts.QuorumRequest : timeouts.ControllerContact;
+    private readonly TimeSpan _window =
+        TimeSpan.FromTicks(Math.Min(timeouts.QuorumRequest.Ticks, timeouts.ControllerContact.Ticks));
 
     private long _missingSince = InTouch;
     private long _reportedAt = Never;
@@ -34,17 +36,28 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     /// <summary>How long a broker that <see cref="IsCurrent"/> may have been replaced without knowing it.</summary>
     internal TimeSpan Window => _window;
 
-    /// <summary>Reports that nothing from an offset on was committed at a timestamp. Call it as often as <see cref="Observe"/>.</summary>
-    public void ObserveCommitted(long endOffset, long timestamp) =>
-        (_earlierCommitted, _committed) = (_committed, new Committed(endOffset, timestamp));
+    /// <summary>Reports the end offset of the committed metadata as of a timestamp.</summary>
+    /// <remarks>Call it as often as <see cref="Observe"/>.</remarks>
+    public void ObserveCommitted(long endOffset, long timestamp)
+    {
+        var report = new Committed(endOffset, timestamp);
+        _earlierCommitted = _committed;
+        _committed = report;
+    }
 
     /// <summary>Whether the metadata below an offset holds all that was committed a <see cref="Window"/> ago.</summary>
     /// <remarks>It needs <see cref="IsRecent"/> too, because a quorum leader that has stalled reports its own old state as current.</remarks>
     internal bool IsCurrent(long appliedEnd)
     {
-        return Volatile.Read(ref _reportedAt) == Never || ((Covers(_committed) || Covers(_earlierCommitted)) && IsRecent);
+        if (Volatile.Read(ref _reportedAt) == Never)
+        {
+            return true;
+        }
 
-        bool Covers(Committed? report) => report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
+        var hasAppliedCommitted = IsAppliedAndFresh(_committed) || IsAppliedAndFresh(_earlierCommitted);
+        return hasAppliedCommitted && IsRecent;
+
+        bool IsAppliedAndFresh(Committed? report) => report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
     }
 
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
@@ -54,7 +67,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     public void Observe(bool hasLeaderContact)
     {
         var now = time.GetTimestamp();
-        var reportedBefore = Interlocked.Exchange(ref _reportedAt, now);
+        var previousReportAt = Interlocked.Exchange(ref _reportedAt, now);
         if (!hasLeaderContact)
         {
             Interlocked.CompareExchange(ref _missingSince, now, InTouch);
@@ -63,12 +76,17 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         }
 
         Volatile.Write(ref _missingSince, InTouch);
-        var stoodStill = reportedBefore != Never && time.GetElapsedTime(reportedBefore, now) > _window;
-        if (stoodStill || Volatile.Read(ref _inContactSince) == Never)
+        var hasStalled = previousReportAt != Never && time.GetElapsedTime(previousReportAt, now) > _window;
+        if (hasStalled || Volatile.Read(ref _inContactSince) == Never)
         {
             // The first contact counts as recent at once: a process that has just started has no outdated leadership.
-            var isFirst = Volatile.Read(ref _lastContactAt) == Never;
-            Volatile.Write(ref _inContactSince, isFirst ? now - (long)(_window.TotalSeconds * time.TimestampFrequency) : now);
+            var inContactSince = now;
+            if (Volatile.Read(ref _lastContactAt) == Never)
+            {
+                inContactSince -= (long)(_window.TotalSeconds * time.TimestampFrequency);
+            }
+
+            Volatile.Write(ref _inContactSince, inContactSince);
         }
 
         Volatile.Write(ref _lastContactAt, now);
@@ -91,9 +109,9 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
                 return true;
             }
 
-            var since = Volatile.Read(ref _inContactSince);
-            var at = Volatile.Read(ref _lastContactAt);
-            return since != Never && time.GetElapsedTime(at) <= _window && time.GetElapsedTime(since, at) >= _window;
+            var inContactSince = Volatile.Read(ref _inContactSince);
+            var lastContactAt = Volatile.Read(ref _lastContactAt);
+            return inContactSince != Never && time.GetElapsedTime(lastContactAt) <= _window && time.GetElapsedTime(inContactSince, lastContactAt) >= _window;
         }
     }
 

@@ -20,7 +20,7 @@ public interface INodeService
     /// <summary>How long the node waits for <see cref="StopAsync"/> before it continues.</summary>
     TimeSpan StopTimeout => TimeSpan.FromSeconds(30);
 
-    /// <summary>Why clients are better served by another node now, in a sentence without a full stop; null when they are not.</summary>
+    /// <summary>Why clients should use another node now, in a sentence without a full stop; null if healthy.</summary>
     /// <remarks>Asked at any time and from any thread, also before the start and after the stop.</remarks>
     string? Problem => null;
 

@@ -12,7 +12,9 @@ internal sealed class KafkaListenersService(KafkaPortsService ports, BrokerConte
 
     public IReadOnlyList<string> After => [ReplicasService.ServiceName, KafkaPortsService.ServiceName];
 
-    public string? Problem => ports.Listeners is { IsOpen: true } && !terminator.HasEnded ? null : "It does not accept clients yet";
+    public string? Problem => IsAcceptingClients ? null : "It does not accept clients yet";
+
+    private bool IsAcceptingClients => ports.Listeners is { IsOpen: true } && !terminator.HasEnded;
 
     public async Task StartAsync(CancellationToken stopping)
     {

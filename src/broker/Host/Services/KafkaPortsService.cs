@@ -6,6 +6,7 @@ using Milena.Broker.Producing;
 using Milena.Coordinators.Runtime;
 using Milena.Host.Configuration;
 using Milena.Host.Telemetry;
+using Milena.Network;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
@@ -49,34 +50,52 @@ internal sealed class KafkaPortsService(
     {
         var handlers = BrokerHandlers.All(broker, coordinators, metadata.Quorum, configuration, authorizer, requests, schemas, audit);
         Times = handlers.Times;
-        // Super users count as brokers: each broker may have its own user, which the others know only from super.users.
-        var own = BrokerSecurity.Of(configuration)?.User;
-        var supers = configuration.Kafka.GetString("super.users").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var logins = new LoginMechanisms(broker.Metadata, authorizer, time, logger, user => user == own || supers.Contains($"User:{user}"))
-        {
-            Brokers = BrokerSecurity.PlainLoginOf(configuration),
-            Directory = directory,
-            Settings = configuration.Kafka,
-            Delegated = TokenHandlers.TokensOf(broker),
-        };
+        var logins = CreateLoginMechanisms();
+        IRequestDispatcher dispatcher = configuration.Telemetry.Traces ? new TracedRequests(handlers) : handlers;
         _listeners = await ClientListeners.BindAsync(
-            configuration, configuration.Telemetry.Traces ? new TracedRequests(handlers) : handlers, broker.Configs, broker.Metadata, broker.Quotas,
-            logins, audit, time, broker.Logs);
+            configuration, dispatcher, broker.Configs, broker.Metadata, broker.Quotas, logins, audit, time, broker.Logs);
         if (configuration.Join.Count > 0)
         {
             await AdvertisedAddress.CheckAsync(_listeners.Bound, ReplicationSettings.From(broker.Configs).ListenerName, logger, time);
         }
     }
 
-    /// <summary>Ends the connections of clients. Those in the node's own process can still ask.</summary>
-    public async Task HangUpAsync() => await (_listeners?.HangUpAsync() ?? Task.CompletedTask);
+    /// <summary>Closes the clients' connections. Clients in the node's own process can still send requests.</summary>
+    public async Task HangUpAsync()
+    {
+        if (_listeners is { } listeners)
+        {
+            await listeners.HangUpAsync();
+        }
+    }
 
     /// <summary>See <see cref="MilenaNode.KillAsync"/>.</summary>
     public Task KillAsync() => Task.CompletedTask;
 
     public async Task StopAsync()
     {
-        await (_listeners?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_listeners is { } listeners)
+        {
+            await listeners.DisposeAsync();
+        }
+
         await requests.DisposeAsync();
+    }
+
+    private LoginMechanisms CreateLoginMechanisms()
+    {
+        var brokerUser = BrokerSecurity.Of(configuration)?.User;
+        var superUsers = configuration.Kafka.GetString("super.users")
+            .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        return new LoginMechanisms(broker.Metadata, authorizer, time, logger, IsBrokerUser)
+        {
+            Brokers = BrokerSecurity.PlainLoginOf(configuration),
+            Directory = directory,
+            Settings = configuration.Kafka,
+            Delegated = TokenHandlers.TokensOf(broker),
+        };
+
+        // Super users count as brokers: each broker may have its own user, which the others know only from super.users.
+        bool IsBrokerUser(string user) => user == brokerUser || superUsers.Contains($"User:{user}");
     }
 }

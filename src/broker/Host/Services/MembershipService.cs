@@ -37,9 +37,9 @@ internal sealed class MembershipService(
             terminator.StartAgain,
             terminator.Reject);
         _membership = node.System.ActorOf(MembershipActor.Props(dependencies), "membership");
-        var growth = QuorumGrowthActor.Props(
+        var quorumGrowthProps = QuorumGrowthActor.Props(
             metadata.Quorum, metadata.Store, node.Identity.ClusterId, metadata.Vote, node.Configuration.Timeouts.QuorumRequest);
-        node.System.ActorOf(growth, "quorum-growth");
+        node.System.ActorOf(quorumGrowthProps, "quorum-growth");
         return Task.CompletedTask;
     }
 

@@ -24,7 +24,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public const string ServiceName = "metadata";
     public const string QuorumIsSilent = "It hears from no leader of the metadata quorum";
 
-    /// <summary>They stay open when descriptors run out, because a failed append or read would end this node's part in the quorum.</summary>
+    /// <summary>The metadata log's segments that stay open when file descriptors run out.</summary>
+    /// <remarks>A failed append or read would end this node's part in the quorum.</remarks>
     private const int OpenSegments = 8;
 
     private readonly NodeBootstrap _node;
@@ -68,16 +69,19 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// <exception cref="StartupException">The port is taken.</exception>
     public static TcpQuorumTransport Bind(NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
     {
-        var cluster = configuration.ClusterListen with { IsDefaultHost = configuration.ClusterListen is ("127.0.0.1", 4053) };
+        var isDefaultAddress = configuration.ClusterListen is ("127.0.0.1", 4053);
+        var clusterAddress = configuration.ClusterListen with { IsDefaultHost = isDefaultAddress };
         StreamFactory? secure = tls is null ? null : tls.SecureAsync;
-        var address = configuration.QuorumListen ?? cluster with { Port = cluster.Port == 0 ? 0 : cluster.Port + 1 };
+        var defaultPort = clusterAddress.Port == 0 ? 0 : clusterAddress.Port + 1;
+        var address = configuration.QuorumListen ?? clusterAddress with { Port = defaultPort };
         try
         {
             return TcpQuorumTransport.Bind(address.ToEndPoint(), time, secure, logger);
         }
         catch (SocketException e)
         {
-            if (configuration.QuorumListen is not null || configuration.Join.Count > 0 || e.SocketErrorCode == SocketError.AddressNotAvailable)
+            var needsThisPort = configuration.QuorumListen is not null || configuration.Join.Count > 0;
+            if (needsThisPort || e.SocketErrorCode == SocketError.AddressNotAvailable)
             {
                 throw new StartupException(
                     $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, "
@@ -117,9 +121,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
             var self = new QuorumIdentity(identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
             var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
-            return new MetadataService(
-                node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger,
-                terminator);
+            var transport = links.Quorum(node.Transport);
+            var replicatedLog = ReplicatedMetadataLog.Open(quorum, log, transport, environment, new Random());
+            return new MetadataService(node, replicatedLog, environment, logger, terminator);
         }
         catch (Exception e) when (e is InvalidDataException or MetadataDamagedException)
         {
@@ -166,8 +170,11 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _becameLeader();
     }
 
-    private static List<string> ServiceTopicsOf(NodeConfiguration configuration) =>
-        [.. configuration.Modules.SelectMany(module => module.StateTopics(configuration)).Append(configuration.Audit?.Topic).OfType<string>()];
+    private static List<string> ServiceTopicsOf(NodeConfiguration configuration)
+    {
+        var topics = configuration.Modules.SelectMany(module => module.StateTopics(configuration));
+        return [.. topics.Append(configuration.Audit?.Topic).OfType<string>()];
+    }
 
     public void LostLeadership(Exception? cause)
     {

@@ -11,8 +11,10 @@ internal sealed class MetricsService : INodeService
 
     public MetricsService(NodeContext node)
     {
-        _meters = new MeterMetrics([HttpHost.Meter, .. node.Configuration.Modules.SelectMany(module => module.Meters)]);
-        Page = new MetricsPage([.. node.Broker?.CreateMetrics(node.Time) ?? [], .. node.All<IMetricsSource>(), _meters, new ProcessMetrics()]);
+        var moduleMeters = node.Configuration.Modules.SelectMany(module => module.Meters);
+        _meters = new MeterMetrics([HttpHost.Meter, .. moduleMeters]);
+        var brokerMetrics = node.Broker?.CreateMetrics(node.Time) ?? [];
+        Page = new MetricsPage([.. brokerMetrics, .. node.All<IMetricsSource>(), _meters, new ProcessMetrics()]);
     }
 
     public string Name => "metrics";

@@ -13,6 +13,9 @@ internal sealed class RegistrationService(
 {
     public const string ServiceName = "registration";
 
+    private const short PlaintextProtocolId = 0;
+    private const short SslProtocolId = 1;
+
     public string Name => ServiceName;
 
     /// <summary>The registration names the ports, and goes to the controller.</summary>
@@ -53,12 +56,14 @@ internal sealed class RegistrationService(
             Port = (ushort)entry.Listener.AdvertisedWith(entry.Port).Port,
             SecurityProtocol = entry.Listener.SecurityProtocol,
         });
-        var self = Cluster.Get(node.System).SelfAddress;
-        BrokerRegistrationRequest.Feature[] tokens = configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 }
-            ? [new() { Name = TokenDecisions.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 }]
-            : [];
-        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature, ScheduleTopics.Feature, KeyIndexFeature.Name }
-            .Select(name => new BrokerRegistrationRequest.Feature { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
+        var selfAddress = Cluster.Get(node.System).SelfAddress;
+        var clusterListener = new BrokerRegistrationRequest.Listener
+        {
+            Name = BrokerEndPoint.ClusterListener,
+            Host = selfAddress.Host!,
+            Port = (ushort)selfAddress.Port!,
+            SecurityProtocol = configuration.ClusterTls ? SslProtocolId : PlaintextProtocolId,
+        };
         return new BrokerRegistrationRequest
         {
             BrokerId = configuration.NodeId,
@@ -67,19 +72,34 @@ internal sealed class RegistrationService(
             PreviousBrokerEpoch = node.Directories.PreviousBrokerEpoch,
             Rack = configuration.Kafka.Find("broker.rack"),
             LogDirs = [.. node.Directories.Logs.OnlineIds],
-            Listeners = [.. listeners, new()
-            {
-                Name = BrokerEndPoint.ClusterListener,
-                Host = self.Host!,
-                Port = (ushort)self.Port!,
-                SecurityProtocol = (short)(configuration.ClusterTls ? 1 : 0)
-            }],
-            Features = [.. Features.Supported.Select(feature => new BrokerRegistrationRequest.Feature
+            Listeners = [.. listeners, clusterListener],
+            Features = [.. GetSupportedFeatures()],
+        };
+    }
+
+    private IEnumerable<BrokerRegistrationRequest.Feature> GetSupportedFeatures()
+    {
+        foreach (var feature in Features.Supported)
+        {
+            yield return new()
             {
                 Name = feature.Name,
                 MinSupportedVersion = feature.Min,
                 MaxSupportedVersion = feature.Max,
-            }), .. tokens, .. own],
-        };
+            };
+        }
+
+        if (node.Configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 })
+        {
+            yield return CreateOnOffFeature(TokenDecisions.Feature);
+        }
+
+        yield return CreateOnOffFeature(MirrorsImage.Feature);
+        yield return CreateOnOffFeature(AlterConfigsDecision.ListenerLimitsFeature);
+        yield return CreateOnOffFeature(ScheduleTopics.Feature);
+        yield return CreateOnOffFeature(KeyIndexFeature.Name);
     }
+
+    private static BrokerRegistrationRequest.Feature CreateOnOffFeature(string name) =>
+        new() { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 };
 }

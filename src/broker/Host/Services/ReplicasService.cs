@@ -30,9 +30,13 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
         metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
     }
 
-    private Address? AddressOf(int brokerId) => brokerId == node.Configuration.NodeId
-        ? Cluster.Get(node.System).SelfAddress
-        : metadata.Current.Brokers.TryGetValue(brokerId, out var broker)
-            ? NodeAddress.Of(broker)
-            : null;
+    private Address? AddressOf(int brokerId)
+    {
+        if (brokerId == node.Configuration.NodeId)
+        {
+            return Cluster.Get(node.System).SelfAddress;
+        }
+
+        return metadata.Current.Brokers.TryGetValue(brokerId, out var broker) ? NodeAddress.Of(broker) : null;
+    }
 }

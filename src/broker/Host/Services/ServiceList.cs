@@ -66,7 +66,8 @@ public sealed partial class ServiceList
     /// <exception cref="AggregateException">A <see cref="ServiceFailedException"/> for each service that failed.</exception>
     public async Task StopAsync()
     {
-        if (await StopAllAsync() is { Count: > 0 } failures)
+        var failures = await StopAllAsync();
+        if (failures.Count > 0)
         {
             throw new AggregateException(failures);
         }
@@ -103,17 +104,18 @@ public sealed partial class ServiceList
 
     private async Task RunAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
-        var running = CallAsync();
+        var running = InvokePhaseAsync();
         try
         {
             await running.WaitAsync(timeout, _time);
         }
-        // Not by whether it has completed: it may do so between the timeout and this check.
+        // Tells the wait's timeout from one that the service threw. Checking IsCompleted would not: the task may
+        // complete between the timeout and this check.
         catch (TimeoutException e) when (e != running.Exception?.InnerException)
         {
             TookTooLong(_logger, service.Name, phase, timeout);
             _ = running.ContinueWith(
-                late => StopFailed(_logger, new ServiceFailedException(service.Name, phase, late.Exception!.InnerException!)),
+                faulted => StopFailed(_logger, new ServiceFailedException(service.Name, phase, faulted.Exception!.InnerException!)),
                 CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         }
         catch (Exception e)
@@ -121,29 +123,44 @@ public sealed partial class ServiceList
             failures.Add(new ServiceFailedException(service.Name, phase, e));
         }
 
-        async Task CallAsync() => await run();
+        // Async, so that a synchronous exception becomes a faulted task.
+        async Task InvokePhaseAsync() => await run();
     }
 
-    private static List<INodeService> Order(List<INodeService> services)
+    private static void ValidateNames(List<INodeService> services)
     {
-        if (services.GroupBy(service => service.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        var duplicate = services.GroupBy(service => service.Name).FirstOrDefault(group => group.Count() > 1);
+        if (duplicate is not null)
         {
-            throw new ArgumentException($"Two services are named '{twice.Key}'.", nameof(services));
+            throw new ArgumentException($"Two services are named '{duplicate.Key}'.", nameof(services));
         }
 
         foreach (var service in services)
         {
-            if (service.After.FirstOrDefault(needed => services.TrueForAll(other => other.Name != needed)) is { } missing)
+            var missing = service.After.FirstOrDefault(needed => !ContainsService(services, needed));
+            if (missing is not null)
             {
                 throw new ArgumentException($"The service '{service.Name}' needs '{missing}', which is not there.", nameof(services));
             }
         }
+    }
 
+    private static bool ContainsService(List<INodeService> services, string name) =>
+        services.Exists(service => service.Name == name);
+
+    private static List<INodeService> Order(List<INodeService> services)
+    {
+        ValidateNames(services);
         var ordered = new List<INodeService>();
         while (services.Count > 0)
         {
-            var next = services.Find(service => service.After.All(needed => ordered.Exists(other => other.Name == needed)))
-                ?? throw new ArgumentException($"These services need each other: {string.Join(" -> ", FindCycle(services))}.", nameof(services));
+            var next = services.Find(service => service.After.All(needed => ContainsService(ordered, needed)));
+            if (next is null)
+            {
+                var cycle = string.Join(" -> ", FindCycle(services));
+                throw new ArgumentException($"These services need each other: {cycle}.", nameof(services));
+            }
+
             ordered.Add(next);
             services.Remove(next);
         }
@@ -159,7 +176,8 @@ public sealed partial class ServiceList
         while (!path.Contains(name))
         {
             path.Add(name);
-            name = services.Find(service => service.Name == name)!.After.First(needed => services.Exists(other => other.Name == needed));
+            var current = services.Find(service => service.Name == name)!;
+            name = current.After.First(needed => ContainsService(services, needed));
         }
 
         return [.. path[path.IndexOf(name)..], name];

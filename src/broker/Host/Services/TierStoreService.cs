@@ -6,8 +6,8 @@ using Milena.Storage;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// Remembers which store the cluster's topics were copied to, and warns when the settings name another one: what only the old store has cannot be
-/// read any more.
+/// Records which tiered store the cluster's topics were copied to, and warns when the settings name another store:
+/// records that only the old store has cannot be read any more.
 /// </summary>
 /// <remarks>After moving the records, the operator deletes this service's file and restarts the node, which then reads the new store.</remarks>
 /// <param name="directory">Where the metadata log lies: the node does not run without it.</param>
@@ -26,12 +26,6 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
     /// <summary>The store that was used before, and still has old records; null for none.</summary>
     public string? Left => _left;
 
-    /// <summary>What clients will notice, in a sentence without a full stop; null where there is nothing.</summary>
-    private string? Warning => _left is not { } left ? null
-        : $"Old records of topics are in the tiered storage {left}, and cannot be read, since milena.tier.url names {place}: "
-            + "copy all objects from there into the new one without overwriting any, "
-            + $"delete {Path.Combine(directory, FileName)}, and start this node again";
-
     public Task StartAsync(CancellationToken stopping)
     {
         try
@@ -48,27 +42,49 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
     }
 
     /// <summary>
-    /// The file has a line for each store that got records. An operator that sets the old store again leaves the records of the newer one behind, and
-    /// is warned too.
+    /// The file has a line for each store that got records. So switching back to the old store also causes a warning,
+    /// because it leaves the records in the newer store behind.
     /// </summary>
     private void Check(string path)
     {
-        string[] known = disk.FileExists(path)
-            ? Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            : [];
-        string[] left = metadata.Current.Configs.Values.Any(IsTiered) ? [.. known.Where(text => text != place)] : [];
-        if (left.Length > 0)
+        var recordedStores = ReadRecordedStores(path);
+        string[] previousStores = [];
+        if (metadata.Current.Configs.Values.Any(IsTiered))
         {
-            _left = string.Join(" and ", left);
-            NodeLog.TierStoreLeft(log, Warning!);
+            previousStores = [.. recordedStores.Where(store => store != place)];
         }
 
-        string[] now = [.. left, place];
-        if (!now.SequenceEqual(known))
+        if (previousStores.Length > 0)
         {
-            disk.Replace(path, Encoding.UTF8.GetBytes(string.Concat(now.Select(text => $"{text}\n"))), sync: true);
+            _left = string.Join(" and ", previousStores);
+            NodeLog.TierStoreLeft(log, FormatWarning(_left));
+        }
+
+        string[] storesWithRecords = [.. previousStores, place];
+        if (!storesWithRecords.SequenceEqual(recordedStores))
+        {
+            var content = string.Concat(storesWithRecords.Select(store => $"{store}\n"));
+            disk.Replace(path, Encoding.UTF8.GetBytes(content), sync: true);
         }
     }
+
+    private string[] ReadRecordedStores(string path)
+    {
+        if (!disk.FileExists(path))
+        {
+            return [];
+        }
+
+        var content = Encoding.UTF8.GetString(disk.ReadAll(path));
+        return content.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    /// <summary>What clients will notice, in a sentence without a full stop.</summary>
+    private string FormatWarning(string previousStores) =>
+        $"Old records of topics are in the tiered storage {previousStores}, and cannot be read, "
+            + $"since milena.tier.url names {place}: "
+            + "copy all objects from there into the new one without overwriting any, "
+            + $"delete {Path.Combine(directory, FileName)}, and start this node again";
 
     private static bool IsTiered(IReadOnlyDictionary<string, string> configs) =>
         configs.TryGetValue("remote.storage.enable", out var value) && value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase);

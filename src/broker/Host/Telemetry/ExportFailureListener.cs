@@ -38,7 +38,8 @@ internal sealed class ExportFailureListener : EventListener
             _reportedAt = eventData.TimeStamp;
         }
 
-        NodeLog.NotExported(
-            _log, string.Format(CultureInfo.InvariantCulture, eventData.Message ?? eventData.EventName ?? "", [.. eventData.Payload ?? []]));
+        var format = eventData.Message ?? eventData.EventName ?? "";
+        object?[] arguments = [.. eventData.Payload ?? []];
+        NodeLog.NotExported(_log, string.Format(CultureInfo.InvariantCulture, format, arguments));
     }
 }

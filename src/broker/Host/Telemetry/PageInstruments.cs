@@ -22,10 +22,10 @@ internal sealed class PageInstruments : IDisposable
     private Dictionary<string, List<Measurement<double>>> _values = [];
     private long _madeAt;
 
-    /// <summary>Measures a node until what is returned is disposed, which has to happen before the node ends.</summary>
+    /// <summary>Publishes a node's metrics until the result is disposed. Dispose it before the node ends.</summary>
     public async Task<IDisposable> MeasureAsync(MetricsPage page)
     {
-        // Once now, so that the first reading finds the instruments.
+        // Read the page now, so that the instruments exist for the first collection.
         var list = await page.ListAsync(CancellationToken.None);
         lock (_gate)
         {
@@ -69,11 +69,21 @@ internal sealed class PageInstruments : IDisposable
         _values = list.Metrics.ToDictionary(
             metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
         _madeAt = Stopwatch.GetTimestamp();
-        foreach (var metric in list.Metrics.Where(metric => _known.Add(metric.Name)))
+        foreach (var metric in list.Metrics)
         {
-            _ = metric.Rises
-                ? (Instrument)_meter.CreateObservableCounter(metric.Name, () => Read(metric.Name), description: metric.Help)
-                : _meter.CreateObservableGauge(metric.Name, () => Read(metric.Name), description: metric.Help);
+            if (!_known.Add(metric.Name))
+            {
+                continue;
+            }
+
+            if (metric.Rises)
+            {
+                _meter.CreateObservableCounter(metric.Name, () => Read(metric.Name), description: metric.Help);
+            }
+            else
+            {
+                _meter.CreateObservableGauge(metric.Name, () => Read(metric.Name), description: metric.Help);
+            }
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed class TelemetryExport : IDisposable
     {
         // ASP.NET Core 10 names a request's method, route and status in its span only if configured to.
         AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", false);
-        var sent = configuration.Telemetry;
+        var signals = configuration.Telemetry;
         // The export starts before a node learns an id from its cluster.
         var instance = configuration switch
         {
@@ -38,30 +38,36 @@ internal sealed class TelemetryExport : IDisposable
             .AddService("milena", serviceInstanceId: instance)
             .AddTelemetrySdk()
             .AddEnvironmentVariableDetector();
-        _traces = sent.Traces
-            ? Sdk.CreateTracerProviderBuilder()
+        if (signals.Traces)
+        {
+            _traces = Sdk.CreateTracerProviderBuilder()
                 .SetResourceBuilder(resource)
                 .AddSource(HttpHost.Traces, TracedRequests.SourceName)
                 .AddOtlpExporter()
-                .Build()
-            : null;
-        _metrics = sent.Metrics
-            ? Sdk.CreateMeterProviderBuilder()
+                .Build();
+        }
+
+        if (signals.Metrics)
+        {
+            var moduleMeters = configuration.Modules.SelectMany(module => module.Meters);
+            _metrics = Sdk.CreateMeterProviderBuilder()
                 .SetResourceBuilder(resource)
-                .AddMeter([PageInstruments.MeterName, HttpHost.Meter, .. configuration.Modules.SelectMany(module => module.Meters)])
+                .AddMeter([PageInstruments.MeterName, HttpHost.Meter, .. moduleMeters])
                 .AddOtlpExporter()
-                .Build()
-            : null;
-        Logs = sent.Logs
-            ? LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Trace).AddOpenTelemetry(options =>
+                .Build();
+        }
+
+        if (signals.Logs)
+        {
+            Logs = LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Trace).AddOpenTelemetry(options =>
             {
                 options.IncludeFormattedMessage = true;
                 options.SetResourceBuilder(resource).AddOtlpExporter();
-            }))
-            : null;
+            }));
+        }
     }
 
-    /// <summary>Takes what the node's own log takes; null where logs are not sent.</summary>
+    /// <summary>Receives the same entries as the node's own log; null if logs are not exported.</summary>
     public ILoggerFactory? Logs { get; }
 
     /// <returns>Null where nothing is to be sent.</returns>
@@ -70,8 +76,15 @@ internal sealed class TelemetryExport : IDisposable
 
     /// <inheritdoc cref="PageInstruments.MeasureAsync"/>
     /// <returns>Null where metrics are not sent.</returns>
-    public async Task<IDisposable?> MeasureAsync(MetricsPage? page) =>
-        _metrics is null || page is null ? null : await _instruments.MeasureAsync(page);
+    public async Task<IDisposable?> MeasureAsync(MetricsPage? page)
+    {
+        if (_metrics is null || page is null)
+        {
+            return null;
+        }
+
+        return await _instruments.MeasureAsync(page);
+    }
 
     /// <summary>Sends what is left, for a few seconds at most.</summary>
     public void Dispose()

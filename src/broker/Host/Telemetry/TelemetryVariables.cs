@@ -1,6 +1,6 @@
 namespace Milena.Host.Telemetry;
 
-/// <summary>What is sent to a collector of OpenTelemetry. Its standard variables say so; without them nothing is sent.</summary>
+/// <summary>Which signals the standard OTEL_ variables export to a collector. Without them nothing is sent.</summary>
 public sealed record TelemetryVariables(bool Traces, bool Metrics, bool Logs)
 {
     public static TelemetryVariables None { get; } = new(false, false, false);
@@ -10,14 +10,20 @@ public sealed record TelemetryVariables(bool Traces, bool Metrics, bool Logs)
     /// <param name="environment">The process's variables.</param>
     public static TelemetryVariables Of(IEnumerable<KeyValuePair<string, string>> environment)
     {
-        var set = environment.Where(pair => pair.Key.StartsWith("OTEL_", StringComparison.Ordinal) && pair.Value.Length > 0)
+        var variables = environment.Where(pair => pair.Key.StartsWith("OTEL_", StringComparison.Ordinal) && pair.Value.Length > 0)
             .ToDictionary(StringComparer.Ordinal);
-        return string.Equals(set.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase)
-            ? None
-            : new(IsSent("TRACES"), IsSent("METRICS"), IsSent("LOGS"));
+        if (string.Equals(variables.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
+        {
+            return None;
+        }
 
-        bool IsSent(string signal) =>
-            (set.ContainsKey("OTEL_EXPORTER_OTLP_ENDPOINT") || set.ContainsKey($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT"))
-                && set.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none";
+        return new(IsExported("TRACES"), IsExported("METRICS"), IsExported("LOGS"));
+
+        bool IsExported(string signal)
+        {
+            var hasEndpoint = variables.ContainsKey("OTEL_EXPORTER_OTLP_ENDPOINT")
+                || variables.ContainsKey($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT");
+            return hasEndpoint && variables.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none";
+        }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
 
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
     {
-        var around = Activity.Current;
+        var outerActivity = Activity.Current;
         if (Source.StartActivity($"{(ApiKey)context.ApiKey}", ActivityKind.Server) is not { } span)
         {
             return inner.DispatchAsync(context, request);
@@ -36,7 +36,7 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
         finally
         {
             // Restore the activity: the connection's next request is not part of this span.
-            Activity.Current = around;
+            Activity.Current = outerActivity;
         }
     }
 

@@ -22,13 +22,14 @@ internal sealed class DirectoryAssignments(
     /// <returns>The controller's response, once this broker has applied the decision; cancelled if the report is replaced or withdrawn.</returns>
     public Task<ErrorCode> SubmitAsync(ReplicaId id, Guid directory)
     {
-        if (Find(id) is { } open && open.Directory == directory)
+        if (Find(id) is { } pending && pending.Directory == directory)
         {
-            return open.Confirmation.Task;
+            return pending.Confirmation.Task;
         }
 
         var assignment = new PendingAssignment(directory, new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously));
-        Put(id, assignment)?.Confirmation.TrySetCanceled();
+        var replaced = Put(id, assignment);
+        replaced?.Confirmation.TrySetCanceled();
         return assignment.Confirmation.Task;
     }
 
@@ -39,18 +40,24 @@ internal sealed class DirectoryAssignments(
     public void Settle(ReplicaId id, Guid directory)
     {
         // Keep a NoSpace report: it does not change the replica's directory, so the metadata cannot confirm it.
-        if (Find(id)?.Directory == DirectoryIds.NoSpace || Remove(id) is not { } open)
+        if (Find(id)?.Directory == DirectoryIds.NoSpace)
         {
             return;
         }
 
-        if (open.Directory == directory)
+        var pending = Remove(id);
+        if (pending is null)
         {
-            open.Confirmation.TrySetResult(ErrorCode.None);
+            return;
+        }
+
+        if (pending.Directory == directory)
+        {
+            pending.Confirmation.TrySetResult(ErrorCode.None);
         }
         else
         {
-            open.Confirmation.TrySetCanceled();
+            pending.Confirmation.TrySetCanceled();
         }
     }
 
@@ -71,23 +78,30 @@ internal sealed class DirectoryAssignments(
 
     protected override void Pending(int count, string reason) => ReplicationEvents.AssignmentsFailed(logger, count, reason);
 
-    protected override async Task<bool> RequestAsync(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long brokerEpoch, TimeSpan timeout) =>
-        Take(batch, await controller.AssignAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false));
-
-    private AssignReplicasToDirsRequest Request(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch) => new()
+    protected override async Task<bool> RequestAsync(
+        IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long brokerEpoch, TimeSpan timeout)
     {
-        BrokerId = brokerId,
-        BrokerEpoch = epoch,
-        Directories = [.. batch.GroupBy(pair => pair.Value.Directory).Select(directory => new AssignReplicasToDirsRequest.DirectoryData
-        {
-            Id = directory.Key,
-            Topics = [.. directory.GroupBy(pair => pair.Key.TopicId).Select(topic => new AssignReplicasToDirsRequest.TopicData
-            {
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(pair => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = pair.Key.Partition })],
-            })],
-        })],
-    };
+        var response = await controller.AssignAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false);
+        return Take(batch, response);
+    }
+
+    private AssignReplicasToDirsRequest Request(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch)
+    {
+        var byDirectory = batch.GroupBy(pair => pair.Value.Directory, pair => pair.Key);
+        return new() { BrokerId = brokerId, BrokerEpoch = epoch, Directories = [.. byDirectory.Select(ToDirectoryData)] };
+    }
+
+    private static AssignReplicasToDirsRequest.DirectoryData ToDirectoryData(IGrouping<Guid, ReplicaId> directory)
+    {
+        var byTopic = directory.GroupBy(id => id.TopicId);
+        return new() { Id = directory.Key, Topics = [.. byTopic.Select(ToTopicData)] };
+    }
+
+    private static AssignReplicasToDirsRequest.TopicData ToTopicData(IGrouping<Guid, ReplicaId> topic)
+    {
+        var partitions = topic.Select(id => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = id.Partition });
+        return new() { TopicId = topic.Key, Partitions = [.. partitions] };
+    }
 
     private bool Take(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, AssignReplicasToDirsResponse response)
     {
@@ -97,20 +111,22 @@ internal sealed class DirectoryAssignments(
             return false;
         }
 
-        var taken = 0;
-        foreach (var (topic, partition) in response.Directories.SelectMany(directory => directory.Topics)
-            .SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+        var answeredCount = 0;
+        foreach (var topic in response.Directories.SelectMany(directory => directory.Topics))
         {
-            var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
-            if (batch.TryGetValue(id, out var sent))
+            foreach (var partition in topic.Partitions)
             {
-                // A rejection is final: the replica was deleted or reassigned, and the metadata will show that.
-                Close(id, sent);
-                sent.Confirmation.TrySetResult(partition.ErrorCode);
-                taken++;
+                var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
+                if (batch.TryGetValue(id, out var assignment))
+                {
+                    // A rejection is final: the replica was deleted or reassigned, and the metadata will show that.
+                    Close(id, assignment);
+                    assignment.Confirmation.TrySetResult(partition.ErrorCode);
+                    answeredCount++;
+                }
             }
         }
 
-        return taken == batch.Count;
+        return answeredCount == batch.Count;
     }
 }

@@ -13,8 +13,11 @@ namespace Milena.Replication;
 public sealed class DirectoryCordons(LogDirectories directories, ConfigResolver configs)
 {
     /// <summary>The paths of the cordoned directories.</summary>
-    public IReadOnlySet<string> PathsIn(MetadataImage image) =>
-        CordonedLogDirs.Of(Features.CordonsDirectories(image) ? configs.BrokerValue(image, CordonedLogDirs.Setting)! : "", directories.Paths);
+    public IReadOnlySet<string> PathsIn(MetadataImage image)
+    {
+        var setting = Features.CordonsDirectories(image) ? configs.BrokerValue(image, CordonedLogDirs.Setting)! : "";
+        return CordonedLogDirs.Of(setting, directories.Paths);
+    }
 
     /// <summary>The ids of the cordoned directories that could be opened.</summary>
     public IReadOnlyList<Guid> IdsIn(MetadataImage image)

@@ -61,15 +61,15 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     public DiskShortage? ShortageOf(LogDirectory directory) => _shortages.GetValueOrDefault(directory.FullPath);
 
     /// <summary>Measures the free space of each working directory. Blocks on the disk.</summary>
-    public void Measure() => Measure(writtenPath: null, comingBytes: 0);
+    public void Measure() => Measure(writtenPath: null, pendingBytes: 0);
 
-    private void Measure(string? writtenPath, int comingBytes)
+    private void Measure(string? writtenPath, int pendingBytes)
     {
         lock (_measuring)
         {
-            var before = _shortages;
-            var after = new Dictionary<string, DiskShortage>();
-            var capacity = long.MaxValue;
+            var previousShortages = _shortages;
+            var shortages = new Dictionary<string, DiskShortage>();
+            var bytesUntilLimit = long.MaxValue;
             foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
             {
                 try
@@ -77,16 +77,18 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                     var (total, usable) = directory.Space();
                     var reserve = DiskReserve.Of(setting(), total);
                     Measured?.Invoke(directory.FullPath, usable, reserve);
-                    var free = Math.Max(0, usable - (directory.FullPath == writtenPath ? comingBytes : 0));
-                    var shortage = Evaluate(directory.FullPath, reserve, free, before.GetValueOrDefault(directory.FullPath));
+                    var bytesToWrite = directory.FullPath == writtenPath ? pendingBytes : 0;
+                    var free = Math.Max(0, usable - bytesToWrite);
+                    var shortage = Evaluate(directory.FullPath, reserve, free, previousShortages.GetValueOrDefault(directory.FullPath));
                     if (shortage is not null)
                     {
-                        after.Add(shortage.Directory, shortage);
+                        shortages.Add(shortage.Directory, shortage);
                     }
 
                     if (reserve > 0 && shortage is not { StopsFollowers: true })
                     {
-                        capacity = Math.Min(capacity, free - (shortage is null ? reserve : reserve / 2));
+                        var nextLimit = shortage is null ? reserve : reserve / 2;
+                        bytesUntilLimit = Math.Min(bytesUntilLimit, free - nextLimit);
                     }
                 }
                 catch (LogIOException)
@@ -95,24 +97,32 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                 }
             }
 
-            _shortages = after.ToFrozenDictionary();
-            Volatile.Write(ref _bytesUntilCheck, capacity / ChecksPerFreeSpace);
-            var stopped = before.Values.Where(shortage => shortage.StopsFollowers);
-            foreach (var ended in stopped.Where(shortage => after.GetValueOrDefault(shortage.Directory) is not { StopsFollowers: true }))
+            _shortages = shortages.ToFrozenDictionary();
+            Volatile.Write(ref _bytesUntilCheck, bytesUntilLimit / ChecksPerFreeSpace);
+            ResumeFollowers(previousShortages.Values);
+        }
+    }
+
+    private void ResumeFollowers(IEnumerable<DiskShortage> previousShortages)
+    {
+        foreach (var previous in previousShortages.Where(shortage => shortage.StopsFollowers))
+        {
+            if (_shortages.GetValueOrDefault(previous.Directory) is not { StopsFollowers: true })
             {
-                mayCopyAgain(ended.Directory);
+                mayCopyAgain(previous.Directory);
             }
         }
     }
 
     /// <summary>A shortage ends only when an additional quarter of the reserve is free, so that it does not begin again at once.</summary>
-    private DiskShortage? Evaluate(string path, long reserve, long free, DiskShortage? before)
+    private DiskShortage? Evaluate(string path, long reserve, long free, DiskShortage? previous)
     {
-        var spare = reserve / 4;
-        var enough = reserve > long.MaxValue - spare ? long.MaxValue : reserve + spare;
-        if (free >= (before is null ? reserve : enough))
+        var hysteresis = reserve / 4;
+        var enoughBytes = reserve > long.MaxValue - hysteresis ? long.MaxValue : reserve + hysteresis;
+        var leaderLimit = previous is null ? reserve : enoughBytes;
+        if (free >= leaderLimit)
         {
-            if (before is not null)
+            if (previous is not null)
             {
                 ReplicationEvents.DiskHasSpace(logger, path, free >> 20, DiskReserve.Setting);
             }
@@ -120,11 +130,16 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
             return null;
         }
 
-        var shortage = new DiskShortage(
-            path, free, enough, StopsFollowers: free < (before is { StopsFollowers: true } ? reserve / 2 + spare : reserve / 2));
-        if (before is null)
+        var followerLimit = reserve / 2;
+        if (previous is { StopsFollowers: true })
         {
-            ReplicationEvents.DiskIsShort(logger, path, free >> 20, reserve >> 20, DiskReserve.Setting, enough >> 20);
+            followerLimit += hysteresis;
+        }
+
+        var shortage = new DiskShortage(path, free, enoughBytes, StopsFollowers: free < followerLimit);
+        if (previous is null)
+        {
+            ReplicationEvents.DiskIsShort(logger, path, free >> 20, reserve >> 20, DiskReserve.Setting, enoughBytes >> 20);
         }
 
         return shortage;

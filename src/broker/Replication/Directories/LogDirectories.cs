@@ -76,8 +76,11 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public void Prefer(TopicPartition partition, LogDirectory directory) => _preferred[partition] = directory.Identity.DirectoryId;
 
     /// <summary>The log of a topic's partition; null if there is none, or if the log with that name belongs to another topic id.</summary>
-    public Log? Find(TopicPartition partition, Guid topicId) =>
-        Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && log.TopicId == topicId ? log : null;
+    public Log? Find(TopicPartition partition, Guid topicId)
+    {
+        var log = Holding(partition)?.Logs.GetValueOrDefault(partition);
+        return log?.TopicId == topicId ? log : null;
+    }
 
     /// <summary>The directory that has a log with this name, regardless of its topic id; null if there is none.</summary>
     public LogDirectory? Holding(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Logs.ContainsKey(partition));
@@ -98,27 +101,32 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// <exception cref="LogIOException">The disk failed, or no working directory is left.</exception>
     public Log Open(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
-        if (Find(partition, topicId) is { } open) return open;
+        if (Find(partition, topicId) is { } openLog)
+        {
+            return openLog;
+        }
+
         lock (LockOf(partition))
         {
-            if (Holding(partition) is { } home)
+            if (Holding(partition) is { } directory)
             {
                 ReopenIfInterrupted(partition);
-                var there = home.Logs[partition];
-                if (there.TopicId is null)
+                var existingLog = directory.Logs[partition];
+                if (existingLog.TopicId is null)
                 {
-                    there.WriteTopicId(topicId);
+                    existingLog.WriteTopicId(topicId);
                 }
 
-                if (there.TopicId == topicId)
+                if (existingLog.TopicId == topicId)
                 {
-                    return there;
+                    return existingLog;
                 }
 
-                home.MarkStray(partition);
+                directory.MarkStray(partition);
             }
 
-            return Create(partition, topicId, settings, _preferred.TryRemove(partition, out var preferred) ? preferred : wanted, cordoned);
+            var directoryId = _preferred.TryRemove(partition, out var preferred) ? preferred : wanted;
+            return Create(partition, topicId, settings, directoryId, cordoned);
         }
     }
 
@@ -146,15 +154,15 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
 
         var directory = Of(log);
-        string? marked;
+        string? markedFolder;
         lock (LockOf(partition))
         {
-            marked = directory.MarkDeleted(partition);
+            markedFolder = directory.MarkDeleted(partition);
         }
 
-        if (marked is not null)
+        if (markedFolder is not null)
         {
-            directory.DeleteMarked(marked);
+            directory.DeleteMarked(markedFolder);
         }
     }
 
@@ -190,16 +198,21 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     {
         var duplicates = _all.Where(directory => !IsOffline(directory.FullPath))
             .SelectMany(directory => directory.Logs.Select(log => (directory, log.Key)))
-            .GroupBy(entry => entry.Key, entry => entry.directory).Where(group => group.Count() > 1);
-        foreach (var partition in duplicates.ToList())
+            .GroupBy(entry => entry.Key, entry => entry.directory)
+            .Where(holders => holders.Count() > 1)
+            .ToList();
+        foreach (var holders in duplicates)
         {
-            var wanted = assigned(partition.Key);
-            var inOrder = partition.OrderByDescending(directory => directory.Logs[partition.Key].LeaderEpochs.Latest ?? -1)
-                .ThenByDescending(directory => directory.Logs[partition.Key].LogEndOffset)
-                .ThenByDescending(directory => directory.Identity.DirectoryId == wanted).ToList();
-            foreach (var directory in inOrder[1..])
+            var partition = holders.Key;
+            var assignedId = assigned(partition);
+            var bestFirst = holders
+                .OrderByDescending(directory => directory.Logs[partition].LeaderEpochs.Latest ?? -1)
+                .ThenByDescending(directory => directory.Logs[partition].LogEndOffset)
+                .ThenByDescending(directory => directory.Identity.DirectoryId == assignedId)
+                .ToList();
+            foreach (var directory in bestFirst[1..])
             {
-                Leave(partition.Key, directory, inOrder[0].Logs[partition.Key], setAside);
+                Leave(partition, directory, bestFirst[0].Logs[partition], setAside);
             }
         }
     }
@@ -221,7 +234,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
                     log = chosen.OpenLog(partition, settings, syncsName: false);
                 }
 
-                if (log.TopicId is { } stored && stored != topicId)
+                if (log.TopicId is { } storedTopicId && storedTopicId != topicId)
                 {
                     // The folder has appeared since the logs were loaded.
                     chosen.MarkStray(partition);
@@ -233,31 +246,38 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             }
             catch (LogIOException) when (chosen is not null && IsOffline(chosen.FullPath))
             {
+                // The next iteration chooses among the directories that still work.
             }
         }
     }
 
     private Lock LockOf(TopicPartition partition) => _opening[(uint)partition.GetHashCode() % _opening.Length];
 
-    private LogDirectory Choose(Guid wanted, IReadOnlySet<string> cordoned) => _all.Where(directory => !IsOffline(directory.FullPath))
-        .OrderBy(directory => cordoned.Contains(directory.FullPath))
-        .ThenByDescending(directory => directory.Identity.DirectoryId == wanted).ThenBy(directory => directory.Logs.Count).FirstOrDefault()
-        ?? throw new LogIOException("No log directory is left.", _failed.Values.First());
-
-    private void Leave(TopicPartition partition, LogDirectory directory, Log kept, Action<TopicPartition, string> setAside)
+    private LogDirectory Choose(Guid wanted, IReadOnlySet<string> cordoned)
     {
-        var left = directory.Logs[partition];
-        if (!LogCopy.IsPartOf(left, kept))
+        var best = _all
+            .Where(directory => !IsOffline(directory.FullPath))
+            .OrderBy(directory => cordoned.Contains(directory.FullPath))
+            .ThenByDescending(directory => directory.Identity.DirectoryId == wanted)
+            .ThenBy(directory => directory.Logs.Count)
+            .FirstOrDefault();
+        return best ?? throw new LogIOException("No log directory is left.", _failed.Values.First());
+    }
+
+    private void Leave(TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
+    {
+        var duplicate = directory.Logs[partition];
+        if (!LogCopy.IsPartOf(duplicate, keptLog))
         {
             setAside(partition, directory.MarkStray(partition)!);
             return;
         }
 
         // Take over the log start offset and high watermark, because the directory of the remaining log may not have checkpointed them.
-        kept.AdvanceLogStartOffset(Math.Min(left.LogStartOffset, kept.LogEndOffset));
-        kept.OnHighWatermark(Math.Max(kept.HighWatermark, Math.Min(left.HighWatermark, kept.LogEndOffset)));
+        keptLog.AdvanceLogStartOffset(Math.Min(duplicate.LogStartOffset, keptLog.LogEndOffset));
+        keptLog.OnHighWatermark(Math.Max(keptLog.HighWatermark, Math.Min(duplicate.HighWatermark, keptLog.LogEndOffset)));
         // Checkpoint the start before deleting the other log. Otherwise a crash could bring deleted records back.
-        Of(kept).PersistLogStart(kept);
+        Of(keptLog).PersistLogStart(keptLog);
         directory.DeleteLog(partition);
     }
 

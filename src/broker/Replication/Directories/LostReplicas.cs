@@ -30,8 +30,8 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
     public IReadOnlyCollection<ReplicaId> Find()
     {
         MarkPossibleMountPoints();
-        var names = new List<TopicPartition>();
-        var copied = new List<TopicPartition>();
+        var lostPartitions = new List<TopicPartition>();
+        var recoverablePartitions = new List<TopicPartition>();
         foreach (var topic in metadata.Current.TopicsById.Values)
         {
             for (var index = 0; index < topic.Partitions.Length; index++)
@@ -46,37 +46,47 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
                 if (IsLost(registration))
                 {
                     _lost.Add(new ReplicaId(topic.Id, index, brokerId));
-                    names.Add(partition);
+                    lostPartitions.Add(partition);
                 }
                 else if (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && !LiesHere(registration))
                 {
-                    copied.Add(partition);
+                    recoverablePartitions.Add(partition);
                 }
             }
         }
 
-        var empty = string.Join(", ", directories.All.Where(directory => directory.IsNew).Select(directory => directory.FullPath));
-        if (empty.Length > 0 && !directories.Failures.Any() && copied.Count + names.Count > 0)
+        LogEmptiedDirectories([.. recoverablePartitions, .. lostPartitions]);
+        if (lostPartitions.Count > 0)
         {
-            ReplicationEvents.DirectoryEmptied(logger, empty, copied.Count + names.Count, Named([.. copied, .. names]));
-        }
-
-        if (names.Count > 0)
-        {
-            var partitions = Named(names);
-            // Do not advise accepting the loss if a directory has failed: the records may still be on that disk.
-            if (directories.Failures.Any())
-            {
-                ReplicationEvents.ReplicasOffline(logger, names.Count, partitions,
-                    string.Join(", ", directories.Failures.Select(failure => failure.Key)));
-            }
-            else
-            {
-                ReplicationEvents.ReplicasLost(logger, names.Count, partitions);
-            }
+            LogLostPartitions(lostPartitions);
         }
 
         return _lost;
+    }
+
+    private void LogEmptiedDirectories(List<TopicPartition> missingPartitions)
+    {
+        var newDirectories = directories.All.Where(directory => directory.IsNew);
+        var paths = string.Join(", ", newDirectories.Select(directory => directory.FullPath));
+        if (paths.Length > 0 && !directories.Failures.Any() && missingPartitions.Count > 0)
+        {
+            ReplicationEvents.DirectoryEmptied(logger, paths, missingPartitions.Count, Named(missingPartitions));
+        }
+    }
+
+    private void LogLostPartitions(List<TopicPartition> partitions)
+    {
+        var names = Named(partitions);
+        // Do not advise accepting the loss if a directory has failed: the records may still be on that disk.
+        if (directories.Failures.Any())
+        {
+            var failedPaths = string.Join(", ", directories.Failures.Select(failure => failure.Key));
+            ReplicationEvents.ReplicasOffline(logger, partitions.Count, names, failedPaths);
+        }
+        else
+        {
+            ReplicationEvents.ReplicasLost(logger, partitions.Count, names);
+        }
     }
 
     /// <summary>
@@ -148,10 +158,16 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             return false;
         }
 
-        // A failed directory may hold the replica. If all directories work, an empty disk has replaced the replica's disk: the replica is then lost
-        // only if no other broker holds its records.
-        return directories.Failures.Any()
-            || (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && registration.Holders is [var last] && last == brokerId);
+        // A failed directory may hold the replica.
+        if (directories.Failures.Any())
+        {
+            return true;
+        }
+
+        // All directories work, so an empty disk has replaced the replica's disk. The replica is lost only if no other
+        // broker holds its records.
+        var hadDirectory = registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned;
+        return hadDirectory && registration.Holders is [var onlyHolder] && onlyHolder == brokerId;
     }
 
     private bool LiesHere(PartitionRegistration registration) => directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));

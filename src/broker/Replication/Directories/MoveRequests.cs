@@ -22,7 +22,8 @@ internal sealed class MoveRequests(
 
         if (directories.Find(path) is not { } target)
         {
-            return directories.Failures.Any(failure => failure.Key == path) ? ErrorCode.KafkaStorageError : ErrorCode.LogDirNotFound;
+            var hasFailed = directories.Failures.Any(failure => failure.Key == path);
+            return hasFailed ? ErrorCode.KafkaStorageError : ErrorCode.LogDirNotFound;
         }
 
         if (directories.IsOffline(path))
@@ -36,14 +37,19 @@ internal sealed class MoveRequests(
         }
 
         var topic = metadata.Current.FindTopic(partition.Topic);
-        if (topic is null || replicas.Find(topic.Id, partition.Partition) is not { } replica)
+        if (topic is null)
         {
-            if (topic is not null && lost.Contains(new ReplicaId(topic.Id, partition.Partition, metadata.BrokerId)))
+            return ErrorCode.ReplicaNotAvailable;
+        }
+
+        if (replicas.Find(topic.Id, partition.Partition) is not { } replica)
+        {
+            if (lost.Contains(new ReplicaId(topic.Id, partition.Partition, metadata.BrokerId)))
             {
                 return ErrorCode.KafkaStorageError;
             }
 
-            if (topic?.Find(partition.Partition) is not null)
+            if (topic.Find(partition.Partition) is not null)
             {
                 directories.Prefer(partition, target);
             }

@@ -69,10 +69,10 @@ internal sealed class ReplicaMoves : IDisposable
     {
         lock (_beginning)
         {
-            var before = Find(replica.TopicPartition);
-            if (before is not null)
+            var previousMove = Find(replica.TopicPartition);
+            if (previousMove is not null)
             {
-                if (before.Target == target && before.Replica == replica && !before.IsCancelled)
+                if (previousMove.Target == target && previousMove.Replica == replica && !previousMove.IsCancelled)
                 {
                     return;
                 }
@@ -86,7 +86,8 @@ internal sealed class ReplicaMoves : IDisposable
             }
 
             // Use the thread of the cancelled move, so that its cleanup runs first.
-            var move = new ReplicaMove(replica, target, before?.Thread ?? _threads.MinBy(thread => thread.Moves)!);
+            var moveThread = previousMove?.Thread ?? _threads.MinBy(thread => thread.Moves)!;
+            var move = new ReplicaMove(replica, target, moveThread);
             move.Thread.Begins();
             _moves[replica.TopicPartition] = move;
             ReplicationEvents.MoveBegins(_logger, replica.TopicPartition, FolderOf(replica), target.FullPath);
@@ -98,8 +99,14 @@ internal sealed class ReplicaMoves : IDisposable
     public void Resume(Replica replica)
     {
         var move = Find(replica.TopicPartition);
-        var needsStart = move is null || (move.Replica != replica && !move.IsCancelled);
-        if (needsStart && (move?.Target ?? _directories.Receiving(replica.TopicPartition)) is { } target)
+        var belongsToEarlierActor = move is not null && move.Replica != replica && !move.IsCancelled;
+        if (move is not null && !belongsToEarlierActor)
+        {
+            return;
+        }
+
+        var target = move?.Target ?? _directories.Receiving(replica.TopicPartition);
+        if (target is not null)
         {
             Begin(replica, target);
         }
@@ -114,7 +121,8 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.Cancel();
-        return move.Thread.Enqueue(() => Drop(move)) ? move.Ended : Task.CompletedTask;
+        var isQueued = move.Thread.Enqueue(() => Drop(move));
+        return isQueued ? move.Ended : Task.CompletedTask;
     }
 
     /// <summary>Cancels the moves into a failed directory. Their replicas stay where they are.</summary>
@@ -138,14 +146,15 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         var move = replica.Leadership.IsOffline ? null : Find(replica.TopicPartition);
-        var directory = (move is { IsPromised: true, IsCancelled: false } ? move.Target : _directories.Of(replica.Log)).Identity.DirectoryId;
-        if (registration.DirectoryOf(_metadata.BrokerId) == directory)
+        var directory = move is { IsPromised: true, IsCancelled: false } ? move.Target : _directories.Of(replica.Log);
+        var directoryId = directory.Identity.DirectoryId;
+        if (registration.DirectoryOf(_metadata.BrokerId) == directoryId)
         {
-            _assignments.Settle(replica.Id, directory);
+            _assignments.Settle(replica.Id, directoryId);
         }
         else
         {
-            _ = _assignments.SubmitAsync(replica.Id, directory);
+            _ = _assignments.SubmitAsync(replica.Id, directoryId);
         }
     }
 
@@ -153,7 +162,8 @@ internal sealed class ReplicaMoves : IDisposable
     public Task SwapAsync(ReplicaMove move)
     {
         var task = new Task(() => Swap(move), TaskCreationOptions.RunContinuationsAsynchronously);
-        return move.Thread.Enqueue(task.RunSynchronously) ? task : Task.CompletedTask;
+        var isQueued = move.Thread.Enqueue(task.RunSynchronously);
+        return isQueued ? task : Task.CompletedTask;
     }
 
     /// <summary>Starts no more steps; running disk operations finish.</summary>
@@ -174,20 +184,21 @@ internal sealed class ReplicaMoves : IDisposable
     {
         // A move waits for the quota, and for free space in the target directory. A promised move does not wait, because the metadata already
         // shows the replica there.
-        if (!move.IsPromised && (_space.ShortageOf(move.Target) is null ? Quota.Pause : MaxBackoff) is var pause && pause > TimeSpan.Zero)
+        var pause = move.IsPromised ? TimeSpan.Zero : GetCopyPause(move);
+        if (pause > TimeSpan.Zero)
         {
-            _ = StepLaterAsync(move, pause < MaxBackoff ? pause : MaxBackoff);
+            _ = StepLaterAsync(move, pause);
             return;
         }
 
         var replica = move.Replica;
         var copy = move.Target.OpenFuture(replica.TopicPartition, replica.Id.TopicId, _metadata.SettingsOf(replica.TopicPartition));
-        var copying = new LogCopy(replica.Log, copy);
-        var isMore = copying.Step(PieceBytes);
-        Quota.Record(copying.Copied);
+        var copier = new LogCopy(replica.Log, copy);
+        var hasMore = copier.Step(PieceBytes);
+        Quota.Record(copier.Copied);
         // Count the copied bytes like an append, because a move fills a disk faster than any producer.
-        _ = _space.ShortageFor(copy, (int)copying.Copied);
-        if (isMore)
+        _ = _space.ShortageFor(copy, (int)copier.Copied);
+        if (hasMore)
         {
             if (copy.FlushDue)
             {
@@ -208,6 +219,17 @@ internal sealed class ReplicaMoves : IDisposable
         move.IsPromised = true;
         _ = SupervisedLoop.Ends(error => GiveUp(move, error.Message)).RunAsync(() => PromiseAsync(move), CancellationToken.None);
     });
+
+    private TimeSpan GetCopyPause(ReplicaMove move)
+    {
+        if (_space.ShortageOf(move.Target) is not null)
+        {
+            return MaxBackoff;
+        }
+
+        var quotaPause = Quota.Pause;
+        return quotaPause < MaxBackoff ? quotaPause : MaxBackoff;
+    }
 
     private async Task StepLaterAsync(ReplicaMove move, TimeSpan pause)
     {
@@ -263,9 +285,9 @@ internal sealed class ReplicaMoves : IDisposable
         var partition = move.Replica.TopicPartition;
         var source = _directories.Find(FolderOf(replica))!;
         var copy = move.Target.Futures[partition];
-        var copying = new LogCopy(replica.Log, copy);
-        copying.Finish(PieceBytes);
-        Quota.Record(copying.Copied);
+        var copier = new LogCopy(replica.Log, copy);
+        copier.Finish(PieceBytes);
+        Quota.Record(copier.Copied);
         copy.OnHighWatermark(replica.HighWatermark);
         var log = move.Target.PromoteFuture(replica.Log, _metadata.SettingsOf(partition));
         log.OnHighWatermark(replica.HighWatermark);
@@ -276,7 +298,13 @@ internal sealed class ReplicaMoves : IDisposable
         move.End();
         ReplicationEvents.Moved(_logger, partition, source.FullPath, move.Target.FullPath, log.LogEndOffset);
         // If the new directory has just failed, keep the old log: it is complete, so no records are lost.
-        if (!_directories.IsOffline(move.Target.FullPath) && source.MarkDeleted(partition) is { } folder)
+        if (_directories.IsOffline(move.Target.FullPath))
+        {
+            return;
+        }
+
+        var folder = source.MarkDeleted(partition);
+        if (folder is not null)
         {
             move.Thread.Enqueue(() => Delete(source, folder));
         }
@@ -319,7 +347,8 @@ internal sealed class ReplicaMoves : IDisposable
         _replicas.Changed.Notify();
     }
 
-    /// <summary>After a shortage the move begins again, with a new copy. Not if it lacks space: each attempt would fill the disk.</summary>
+    /// <summary>After a resource shortage the move begins again, with a new copy.</summary>
+    /// <remarks>A lack of disk space is the exception, because each attempt would fill the disk.</remarks>
     private void RunOrStartOver(ReplicaMove move, Action step)
     {
         try
