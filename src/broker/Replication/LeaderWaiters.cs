@@ -10,28 +10,34 @@ internal sealed class LeaderWaiters(Func<Guid, int, bool> isLeading)
     /// <returns>False if the wait was cancelled first.</returns>
     public async Task<bool> WaitAsync((Guid TopicId, int Partition) partition, CancellationToken cancellationToken)
     {
-        var leads = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var becameLeader = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             if (isLeading(partition.TopicId, partition.Partition)) return true;
             _waiting.TryAdd(partition, []);
-            _waiting[partition].Add(leads);
+            _waiting[partition].Add(becameLeader);
         }
 
-        await leads.Task.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await becameLeader.Task.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
             var waiters = _waiting[partition];
-            waiters.Remove(leads);
+            waiters.Remove(becameLeader);
             if (waiters.Count == 0) _waiting.Remove(partition);
         }
 
-        return leads.Task.IsCompleted;
+        return becameLeader.Task.IsCompleted;
     }
 
     /// <summary>Call it once requests can see that this broker leads the partition.</summary>
     public void Wake((Guid TopicId, int Partition) partition)
     {
-        lock (_gate) _waiting.GetValueOrDefault(partition)?.ForEach(waiter => waiter.TrySetResult());
+        lock (_gate)
+        {
+            if (_waiting.TryGetValue(partition, out var waiters))
+            {
+                waiters.ForEach(waiter => waiter.TrySetResult());
+            }
+        }
     }
 }

@@ -17,7 +17,7 @@ public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
     /// <returns>Null for a topic that takes writes.</returns>
     public static MirrorRole? Of(MirroredTopic? topic) => topic is { IsReadOnly: true } ? new(topic.State, topic.Epoch, topic.IsForced) : null;
 
-    /// <summary>Adds to a topic's settings what its mirror, present or past, means for one log.</summary>
+    /// <summary>Adjusts a topic's settings for one log that is, or once was, mirrored.</summary>
     internal static LogSettings Adjust(LogSettings settings, MirrorsImage mirrors, Guid topicId, int partition)
     {
         if (mirrors.Find(topicId) is not { IsReadOnly: true, State: not MirrorState.HandingBack })
@@ -26,9 +26,18 @@ public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
             return epoch > 0 ? settings with { OwnFromEpoch = epoch } : settings;
         }
 
-        // The log's start follows the source's. Retention of its own could delete what the source keeps, and empty the copy while the source is away.
-        return settings.RemoteStorageEnable
-            ? settings with { OwnFromEpoch = int.MaxValue }
-            : settings with { OwnFromEpoch = int.MaxValue, RetentionMs = LogSettings.Unlimited, RetentionBytes = LogSettings.Unlimited };
+        if (settings.RemoteStorageEnable)
+        {
+            return settings with { OwnFromEpoch = int.MaxValue };
+        }
+
+        // The log's start follows the source's. Local retention could delete what the source keeps, and empty the copy
+        // while the source is unreachable.
+        return settings with
+        {
+            OwnFromEpoch = int.MaxValue,
+            RetentionMs = LogSettings.Unlimited,
+            RetentionBytes = LogSettings.Unlimited,
+        };
     }
 }

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Appends that wait for an offset to pass them, the high watermark or the flushed offset, in the order of the log.</summary>
+/// <summary>Appends that wait until the high watermark or the flushed offset has passed them, in log order.</summary>
 internal sealed class PendingAppends
 {
     private readonly Queue<(long CommittedAt, AppendOutcome Outcome, AppendCompletion Reply, long DeadlineMs)> _waiting = new();
@@ -38,7 +38,7 @@ internal sealed class PendingAppends
     public long? Expire(long nowMs)
     {
         long? earliest = null;
-        for (var left = _waiting.Count; left > 0; left--)
+        for (var remaining = _waiting.Count; remaining > 0; remaining--)
         {
             var next = _waiting.Dequeue();
             if (next.DeadlineMs <= nowMs)

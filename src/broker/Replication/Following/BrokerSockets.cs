@@ -28,35 +28,42 @@ internal static class BrokerSockets
     {
         // Resolve the name outside the connect timeout, because a slow name server does not mean that the link is cut.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
-        using var limit = new CancellationTokenSource(timeouts.ForSilence(ConnectTimeout));
+        using var connectTimeout = new CancellationTokenSource(timeouts.ForSilence(ConnectTimeout));
         try
         {
-            await socket.ConnectAsync(addresses, port, limit.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(addresses, port, connectTimeout.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        catch (OperationCanceledException) when (connectTimeout.IsCancellationRequested)
         {
             throw new SocketException((int)SocketError.TimedOut);
         }
 
         var probeAfterSeconds = (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
-        var silentMs = (probeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
+        var userTimeoutMs = (probeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
         // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
         socket.TryEnableKeepAlive();
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, probeAfterSeconds);
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
-        socket.TrySetLinuxTcpOption(UserTimeoutOption, silentMs);
+        socket.TrySetLinuxTcpOption(UserTimeoutOption, userTimeoutMs);
     }
 
     /// <summary>Whether either side has closed a connection. It reads no data, so it may run beside a read. Always false outside Linux.</summary>
     public static bool IsClosed(Socket socket)
     {
+        if (!OperatingSystem.IsLinux())
+        {
+            return false;
+        }
+
         // The first byte of TCP_INFO is the connection's state.
-        const int tcpInfo = 11, established = 1;
+        const int tcpInfo = 11;
+        const int established = 1;
         Span<byte> state = stackalloc byte[1];
         try
         {
-            return OperatingSystem.IsLinux() && socket.GetRawSocketOption((int)ProtocolType.Tcp, tcpInfo, state) == 1 && state[0] != established;
+            var bytesRead = socket.GetRawSocketOption((int)ProtocolType.Tcp, tcpInfo, state);
+            return bytesRead == 1 && state[0] != established;
         }
         catch (Exception e) when (e is ObjectDisposedException or SocketException)
         {

@@ -75,7 +75,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         var key = FollowedKey.Of(replica);
         lock (_gate)
         {
-            if (_all.ContainsKey(key) && !_paused.Contains(key) && !_heldBack.Contains(key))
+            if (_all.ContainsKey(key) && IsFetchable(key))
             {
                 Change(key);
                 _added.TrySetResult();
@@ -95,9 +95,18 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         lock (_gate)
         {
             followed.IsBehind = isBehind;
-            if (IsHere(followed))
+            if (!IsHere(followed))
             {
-                _ = isBehind ? _behind.Add(followed.Key) : _behind.Remove(followed.Key);
+                return;
+            }
+
+            if (isBehind)
+            {
+                _behind.Add(followed.Key);
+            }
+            else
+            {
+                _behind.Remove(followed.Key);
             }
         }
     }
@@ -153,15 +162,17 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             var untilDue = Resume();
             var untilAllowed = Throttle();
             var untilNext = untilDue < untilAllowed ? untilDue : untilAllowed;
-            var unflushed = PauseUnflushed(all ? _all.Keys : _changed);
+            IEnumerable<FollowedKey> candidates = all ? _all.Keys : _changed;
+            var unflushed = PauseUnflushed(candidates);
             if (_all.Count == _paused.Count + _heldBack.Count)
             {
                 // No request is sent, so the changes are kept for a later one.
                 return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext, unflushed);
             }
 
-            var named = all ? _all.Keys.Where(key => !_paused.Contains(key) && !_heldBack.Contains(key)) : _changed;
-            var round = new FetcherRound([.. named.Select(key => _all[key])], [.. _gone], IsIdle: false, _added.Task, untilNext, unflushed);
+            var requestedKeys = all ? _all.Keys.Where(IsFetchable) : _changed;
+            var requested = requestedKeys.Select(key => _all[key]);
+            var round = new FetcherRound([.. requested], [.. _gone], IsIdle: false, _added.Task, untilNext, unflushed);
             _changed.Clear();
             _gone.Clear();
             return round;
@@ -169,10 +180,12 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     }
 
     /// <summary>A fetch acknowledges everything below its offset, so none may name a partition whose log has to be flushed first.</summary>
-    private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> named)
+    private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> candidates)
     {
-        List<FollowedPartition> unflushed =
-            [.. named.Where(key => _all[key].Replica.Log.MustFlush && !_paused.Contains(key) && !_heldBack.Contains(key)).Select(key => _all[key])];
+        var unflushed = candidates
+            .Where(key => _all[key].Replica.Log.MustFlush && IsFetchable(key))
+            .Select(key => _all[key])
+            .ToList();
         foreach (var followed in unflushed)
         {
             followed.DueAt = FollowedPartition.WhenFlushed;
@@ -222,7 +235,10 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             return TimeSpan.MaxValue;
         }
 
-        foreach (var key in _behind.Where(key => !_paused.Contains(key) && throttle.Counts(_all[key].Replica.TopicPartition)).ToList())
+        var throttledKeys = _behind
+            .Where(key => !_paused.Contains(key) && throttle.Counts(_all[key].Replica.TopicPartition))
+            .ToList();
+        foreach (var key in throttledKeys)
         {
             _behind.Remove(key);
             _heldBack.Add(key);
@@ -251,7 +267,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         _heldBack.Remove(key);
     }
 
-    private bool IsHere(FollowedPartition followed) => _all.TryGetValue(followed.Key, out var here) && ReferenceEquals(here, followed);
+    private bool IsFetchable(FollowedKey key) => !_paused.Contains(key) && !_heldBack.Contains(key);
+
+    private bool IsHere(FollowedPartition followed) => _all.TryGetValue(followed.Key, out var current) && ReferenceEquals(current, followed);
 
     private void Change(FollowedKey key)
     {

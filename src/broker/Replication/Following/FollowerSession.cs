@@ -69,6 +69,13 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
             _sent.Clear();
         }
 
+        AddForgottenPartitions(request, gone);
+        AddChangedPartitions(request, changed);
+        return request;
+    }
+
+    private void AddForgottenPartitions(FetchRequest request, IReadOnlyList<FollowedKey> gone)
+    {
         FetchRequest.ForgottenTopic? forgotten = null;
         foreach (var key in gone)
         {
@@ -76,39 +83,44 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
             {
                 if (forgotten is null || forgotten.TopicId != key.TopicId)
                 {
-                    request.ForgottenTopicsData.Add(forgotten = new() { TopicId = key.TopicId });
+                    forgotten = new() { TopicId = key.TopicId };
+                    request.ForgottenTopicsData.Add(forgotten);
                 }
 
                 forgotten.Partitions.Add(key.Partition);
             }
         }
+    }
 
+    private void AddChangedPartitions(FetchRequest request, IReadOnlyList<FollowedPartition> changed)
+    {
         FetchRequest.FetchTopic? topic = null;
         foreach (var followed in changed)
         {
             if (topic is null || topic.TopicId != followed.Key.TopicId)
             {
-                request.Topics.Add(topic = new() { TopicId = followed.Key.TopicId });
+                topic = new() { TopicId = followed.Key.TopicId };
+                request.Topics.Add(topic);
             }
 
             topic.Partitions.Add(Tell(followed));
         }
-
-        return request;
     }
 
     /// <returns>The session's error code. After an error, the next request starts a new session.</returns>
     public ErrorCode Take(FetchResponse response)
     {
-        if (response.ErrorCode != ErrorCode.None)
+        // A leader whose session cache is full responds with session id 0. Every request then names all partitions.
+        if (response.ErrorCode != ErrorCode.None || response.SessionId == 0)
         {
             _id = 0;
             _epoch = 0;
             return response.ErrorCode;
         }
 
-        // A leader whose session cache is full responds with session id 0. Every request then names all partitions.
-        (_id, _epoch) = response.SessionId == 0 ? (0, 0) : (response.SessionId, _epoch == int.MaxValue ? 1 : _epoch + 1);
+        _id = response.SessionId;
+        // The epoch wraps around to 1, because 0 asks for a new session.
+        _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
         return ErrorCode.None;
     }
 

@@ -20,7 +20,12 @@ public sealed class LeaderOutage(int leader, TimeProvider time)
         get
         {
             var beganAt = Volatile.Read(ref _beganAt);
-            return beganAt == NotBegun || _reconnected.Task.IsCompleted ? TimeSpan.Zero : MaxLength - time.GetElapsedTime(beganAt);
+            if (beganAt == NotBegun || _reconnected.Task.IsCompleted)
+            {
+                return TimeSpan.Zero;
+            }
+
+            return MaxLength - time.GetElapsedTime(beganAt);
         }
     }
 

@@ -21,6 +21,8 @@ internal sealed class ReplicaFetcher
     /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
     private const short FirstVersion = 15;
 
+    private const int MaxBackoffDoublings = 16;
+
     private readonly FetcherContext _context;
     private readonly FollowedPartitions _partitions;
     private readonly CancellationTokenSource _stopped = new();
@@ -116,33 +118,42 @@ internal sealed class ReplicaFetcher
         }
 
         var connection = _connection ?? await ConnectAsync().ConfigureAwait(false);
-        var epoch = _context.Broker(_context.BrokerId)?.Epoch ?? throw new IOException("This broker is not registered yet.");
+        var brokerEpoch = _context.Broker(_context.BrokerId)?.Epoch ?? throw new IOException("This broker is not registered yet.");
         // Limit the wait, so that a partition whose pause ends does not have to wait for a long poll.
         var maxWait = round.UntilNext < _context.Settings.MaxWait ? round.UntilNext : _context.Settings.MaxWait;
-        var request = _session!.Build(round.Changed, round.Gone, epoch, maxWait);
-        var result = connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
+        var request = _session!.Build(round.Changed, round.Gone, brokerEpoch, maxWait);
+        var pendingResponse = connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
         if (round.Added.IsCompleted)
         {
             // Something was added while this request was being built, and is missing from it.
             connection.WakeUp();
         }
 
-        var response = await result.ConfigureAwait(false);
+        var response = await pendingResponse.ConfigureAwait(false);
         var error = _session.Take(response);
+        if (IsFetchSessionError(error))
+        {
+            // The next round starts a new session.
+            return;
+        }
+
         if (error != ErrorCode.None)
         {
-            if (error is not (ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch or ErrorCode.FetchSessionTopicIdError))
-            {
-                throw new IOException($"The leader returned {error}.");
-            }
-
-            return;
+            throw new IOException($"The leader returned {error}.");
         }
 
         _outage ??= new LeaderOutage(Leader, _context.Time);
         await TakeAsync(response, connection).ConfigureAwait(false);
         _failures = 0;
     }
+
+    private static bool IsFetchSessionError(ErrorCode error) =>
+        error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch
+            or ErrorCode.FetchSessionTopicIdError;
+
+    private static bool IsStaleMetadataError(ErrorCode error) =>
+        error is ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch or ErrorCode.NotLeaderOrFollower
+            or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition;
 
     private async Task ResumeWhenFlushedAsync(FollowedPartition followed)
     {
@@ -162,9 +173,14 @@ internal sealed class ReplicaFetcher
         try
         {
             // Nothing can be fetched now. Wait for a change, or until a paused or held-back partition is due.
-            await (timeout == TimeSpan.MaxValue
-                ? changed.WaitAsync(_stopped.Token)
-                : changed.WaitAsync(timeout, _context.Time, _stopped.Token)).ConfigureAwait(false);
+            if (timeout == TimeSpan.MaxValue)
+            {
+                await changed.WaitAsync(_stopped.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                await changed.WaitAsync(timeout, _context.Time, _stopped.Token).ConfigureAwait(false);
+            }
         }
         catch (TimeoutException)
         {
@@ -199,7 +215,9 @@ internal sealed class ReplicaFetcher
         }
 
         await DisconnectAsync().ConfigureAwait(false);
-        await Task.Delay(Pause(++_failures), _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _failures++;
+        var backoff = Pause(_failures);
+        await Task.Delay(backoff, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async ValueTask DisconnectAsync()
@@ -213,45 +231,47 @@ internal sealed class ReplicaFetcher
 
     private TimeSpan Pause(int failures)
     {
-        var pause = MinBackoff * Math.Pow(2, Math.Min(failures - 1, 16));
+        var pause = MinBackoff * Math.Pow(2, Math.Min(failures - 1, MaxBackoffDoublings));
         return pause < _context.Settings.BackOff ? pause : _context.Settings.BackOff;
     }
 
     private async Task TakeAsync(FetchResponse response, ILeaderConnection connection)
     {
-        var steps = new List<(FollowedPartition Followed, long HighWatermark, Task<FollowResult> Step)>();
+        var pendingReplies = new List<(FollowedPartition Followed, long HighWatermark, Task<FollowResult> Reply)>();
         var outOfRange = new List<SentPosition>();
         foreach (var topic in response.Responses)
         {
             foreach (var data in topic.Partitions)
             {
-                if (_session!.Find(new FollowedKey(topic.TopicId, data.PartitionIndex)) is not { } reported)
+                if (_session!.Find(new FollowedKey(topic.TopicId, data.PartitionIndex)) is not { } sent)
                 {
                     continue;
                 }
 
                 if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
                 {
-                    outOfRange.Add(reported);
+                    outOfRange.Add(sent);
                 }
                 else if (data.ErrorCode != ErrorCode.None)
                 {
-                    Defer(reported.Followed, data.ErrorCode, null);
+                    Defer(sent.Followed, data.ErrorCode, null);
                 }
                 else
                 {
-                    Count(reported.Followed, data.Records.Length);
-                    steps.Add((reported.Followed, data.HighWatermark, Deliver(reported, data)));
+                    Count(sent.Followed, data.Records.Length);
+                    pendingReplies.Add((sent.Followed, data.HighWatermark, Deliver(sent, data)));
                 }
             }
         }
 
         List<Task>? flushes = null;
-        foreach (var (followed, highWatermark, step) in steps)
+        foreach (var (followed, highWatermark, reply) in pendingReplies)
         {
-            if (await ContinueFetchingAsync(followed, step).ConfigureAwait(false) is { } flushed)
+            var flush = await ContinueFetchingAsync(followed, reply).ConfigureAwait(false);
+            if (flush is not null)
             {
-                (flushes ??= []).Add(flushed);
+                flushes ??= [];
+                flushes.Add(flush);
             }
 
             _partitions.SetHighWatermark(followed, highWatermark);
@@ -262,9 +282,9 @@ internal sealed class ReplicaFetcher
             await Task.WhenAll(flushes).WaitAsync(MaxFlushWait, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        foreach (var reported in outOfRange)
+        foreach (var sent in outOfRange)
         {
-            await FindStartAsync(reported, connection).ConfigureAwait(false);
+            await FindStartAsync(sent, connection).ConfigureAwait(false);
         }
     }
 
@@ -278,28 +298,45 @@ internal sealed class ReplicaFetcher
     }
 
     /// <summary>Hands the response to the replica's actor, the only one that writes its log.</summary>
-    private static Task<FollowResult> Deliver(SentPosition reported, FetchResponse.PartitionData data)
+    private static Task<FollowResult> Deliver(SentPosition sent, FetchResponse.PartitionData data)
     {
         // Continuations run synchronously, so the actor's thread sends the next fetch itself. Waking another thread would cost more than the fetch.
         var reply = new TaskCompletionSource<FollowResult>();
-        var purged = Math.Max(0, data.SnapshotId.EndOffset);
-        object message = data.DivergingEpoch.Epoch >= 0
-            ? new ReplicaActor.Truncate(reported.Position, data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset, reply)
-            : FollowerAppends.StartsAboveLeader(reported.Followed.Replica, data.LogStartOffset)
-                ? new ReplicaActor.StartOver(reported.Position, data.LogStartOffset, reply)
-            : reported.Followed.Replica.Log.MustAdoptPurgedOffset(purged)
-                ? new ReplicaActor.AdoptPurged(reported.Position, purged, data.LogStartOffset, reply)
-            : new ReplicaActor.AppendFetched(reported.Position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
-        reported.Followed.Replica.Actor.Tell(message, ActorRefs.NoSender);
+        sent.Followed.Replica.Actor.Tell(CreateReplicaCommand(sent, data, reply), ActorRefs.NoSender);
         return reply.Task;
     }
 
+    private static object CreateReplicaCommand(
+        SentPosition sent, FetchResponse.PartitionData data, TaskCompletionSource<FollowResult> reply)
+    {
+        var replica = sent.Followed.Replica;
+        var position = sent.Position;
+        if (data.DivergingEpoch.Epoch >= 0)
+        {
+            return new ReplicaActor.Truncate(position, data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset, reply);
+        }
+
+        if (FollowerAppends.StartsAboveLeader(replica, data.LogStartOffset))
+        {
+            return new ReplicaActor.StartOver(position, data.LogStartOffset, reply);
+        }
+
+        // The leader sends its purged offset in the SnapshotId field.
+        var purgedOffset = Math.Max(0, data.SnapshotId.EndOffset);
+        if (replica.Log.MustAdoptPurgedOffset(purgedOffset))
+        {
+            return new ReplicaActor.AdoptPurged(position, purgedOffset, data.LogStartOffset, reply);
+        }
+
+        return new ReplicaActor.AppendFetched(position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
+    }
+
     /// <summary>After OFFSET_OUT_OF_RANGE, asks the leader for its log start offset, which decides whether this log must start again.</summary>
-    private async Task FindStartAsync(SentPosition reported, ILeaderConnection connection)
+    private async Task FindStartAsync(SentPosition sent, ILeaderConnection connection)
     {
         const long earliest = -2;
-        var followed = reported.Followed;
-        var position = reported.Position;
+        var followed = sent.Followed;
+        var position = sent.Position;
         var partition = followed.Replica.TopicPartition;
         var request = new ListOffsetsRequest
         {
@@ -333,19 +370,19 @@ internal sealed class ReplicaFetcher
     }
 
     /// <returns><see cref="FollowResult.Flushed"/>.</returns>
-    private async ValueTask<Task?> ContinueFetchingAsync(FollowedPartition followed, Task<FollowResult> step)
+    private async ValueTask<Task?> ContinueFetchingAsync(FollowedPartition followed, Task<FollowResult> reply)
     {
-        if (!step.IsCompleted)
+        if (!reply.IsCompleted)
         {
             // An actor that stops does not respond to the messages left in its mailbox.
-            await Task.WhenAny(step, followed.Replica.Ended).ConfigureAwait(false);
-            if (!step.IsCompleted)
+            await Task.WhenAny(reply, followed.Replica.Ended).ConfigureAwait(false);
+            if (!reply.IsCompleted)
             {
                 return null;
             }
         }
 
-        var result = await step.ConfigureAwait(false);
+        var result = await reply.ConfigureAwait(false);
         if (result.Error != ErrorCode.None)
         {
             Defer(followed, result.Error, result.Message);
@@ -366,10 +403,7 @@ internal sealed class ReplicaFetcher
     private void Defer(FollowedPartition followed, ErrorCode error, string? message)
     {
         followed.Failures++;
-        var pause = error is ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch or ErrorCode.NotLeaderOrFollower
-            or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
-            ? Pause(followed.Failures)
-            : _context.Settings.BackOff;
+        var pause = IsStaleMetadataError(error) ? Pause(followed.Failures) : _context.Settings.BackOff;
         followed.DueAt = _context.Time.GetTimestamp() + (long)(pause.TotalSeconds * _context.Time.TimestampFrequency);
         _partitions.Pause(followed);
         ReplicationEvents.FetchFailed(

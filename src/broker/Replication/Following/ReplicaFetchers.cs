@@ -35,7 +35,8 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
 
             if (!_byLeader.TryGetValue(leader, out var fetcher))
             {
-                _byLeader.Add(leader, fetcher = new ReplicaFetcher(leader, context));
+                fetcher = new ReplicaFetcher(leader, context);
+                _byLeader.Add(leader, fetcher);
             }
 
             _following.Add(replica, fetcher);
@@ -102,7 +103,13 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
 
     private void Remove(Replica replica)
     {
-        if (!_following.Remove(replica, out var fetcher) || !fetcher.Remove(replica))
+        if (!_following.Remove(replica, out var fetcher))
+        {
+            return;
+        }
+
+        var isFetcherEmpty = fetcher.Remove(replica);
+        if (!isFetcherEmpty)
         {
             return;
         }

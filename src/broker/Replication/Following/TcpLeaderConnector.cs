@@ -38,7 +38,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         private readonly ClientSecurity? _security;
         private readonly Socket _socket = SocketOptions.CreateWithoutDelay();
 
-        // Callers take a timeout for a broker that runs. A machine that never accepts the connection may be off.
+        // To callers, a TimeoutException means that the broker is running. So it is thrown only after the connection
+        // was accepted: a machine that never accepts it may be off.
         private bool _hasConnected;
 
         // Null where bytes go straight to the socket.
@@ -74,28 +75,41 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             {
                 await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, timeouts, cancellation).ConfigureAwait(false);
                 _hasConnected = true;
-                _secured = _security is null
-                    ? null
-                    : await _security.SecureAsync(new NetworkStream(_socket), endPoint.Host, cancellation).ConfigureAwait(false);
+                if (_security is not null)
+                {
+                    var stream = new NetworkStream(_socket);
+                    _secured = await _security.SecureAsync(stream, endPoint.Host, cancellation).ConfigureAwait(false);
+                }
             }).ConfigureAwait(false);
             var request = new ApiVersionsRequest
             {
                 ClientSoftwareName = "milena",
                 ClientSoftwareVersion = typeof(TcpLeaderConnector).Assembly.GetName().Version!.ToString(3)
             };
-            var served = await RequestAsync<ApiVersionsResponse>(ApiKey.ApiVersions, request, timeout, cancellation).ConfigureAwait(false);
-            if (served.ErrorCode != ErrorCode.None)
+            var response = await RequestAsync<ApiVersionsResponse>(ApiKey.ApiVersions, request, timeout, cancellation).ConfigureAwait(false);
+            if (response.ErrorCode != ErrorCode.None)
             {
-                throw new InvalidDataException($"The leader returned {served.ErrorCode} for ApiVersions.");
+                throw new InvalidDataException($"The leader returned {response.ErrorCode} for ApiVersions.");
             }
 
-            _versions = new BrokerVersions(served.ApiKeys);
+            _versions = new BrokerVersions(response.ApiKeys);
             await LogInAsync(timeout, cancellation).ConfigureAwait(false);
         }
 
-        public short VersionOf(ApiKey key) => _versions is null ? ApiVersionsVersion
-            : _versions.TryFind(key, out var version) ? version
-            : throw new InvalidDataException($"The leader and this broker have no version of {key} in common.");
+        public short VersionOf(ApiKey key)
+        {
+            if (_versions is null)
+            {
+                return ApiVersionsVersion;
+            }
+
+            if (!_versions.TryFind(key, out var version))
+            {
+                throw new InvalidDataException($"The leader and this broker have no version of {key} in common.");
+            }
+
+            return version;
+        }
 
         public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
@@ -106,7 +120,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             var length = 0;
             await WithinAsync(timeout, cancellation, async () =>
             {
-                await SendNextAsync(key, version, correlationId, request, mayHurry: key == ApiKey.Fetch).ConfigureAwait(false);
+                await SendNextAsync(key, version, correlationId, request, mayWake: key == ApiKey.Fetch).ConfigureAwait(false);
                 length = await ReceiveAsync(isLast: true).ConfigureAwait(false);
             }).ConfigureAwait(false);
             return Frames.Decode<TResponse>(key, version, correlationId, _response.AsMemory(sizeof(int), length));
@@ -122,7 +136,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             var frames = new ArrayBufferWriter<byte>();
             foreach (var request in requests)
             {
-                using var frame = Frames.Encode(key, version, ++_correlationId, _clientId, request);
+                _correlationId++;
+                using var frame = Frames.Encode(key, version, _correlationId, _clientId, request);
                 frames.Write(frame.Written.Span);
             }
 
@@ -154,9 +169,9 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         {
             lock (_gate)
             {
-                if (_mayWake && _versions?.TryFind(ApiKey.Produce, out var version) == true)
+                if (_mayWake && _versions is not null && _versions.TryFind(ApiKey.Produce, out var version))
                 {
-                    _ = SendNextAsync(ApiKey.Produce, version, 0, new ProduceRequest { Acks = 0 }, mayHurry: false);
+                    _ = SendNextAsync(ApiKey.Produce, version, 0, new ProduceRequest { Acks = 0 }, mayWake: false);
                 }
             }
         }
@@ -169,15 +184,28 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             return ValueTask.CompletedTask;
         }
 
-        private Task LogInIfDueAsync(TimeSpan timeout, CancellationToken cancellation) =>
-            _logInAgainAt is { } due && Environment.TickCount64 >= due ? LogInAsync(timeout, cancellation) : Task.CompletedTask;
+        private Task LogInIfDueAsync(TimeSpan timeout, CancellationToken cancellation)
+        {
+            if (_logInAgainAt is { } dueAt && Environment.TickCount64 >= dueAt)
+            {
+                return LogInAsync(timeout, cancellation);
+            }
+
+            return Task.CompletedTask;
+        }
 
         private async Task LogInAsync(TimeSpan timeout, CancellationToken cancellation)
         {
             _logInAgainAt = null;
-            if (_security is { LogsIn: true }
-                && await _security.LogInAsync((key, request) => RequestAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation)
-                    .ConfigureAwait(false) is { } lifetime)
+            if (_security is not { LogsIn: true })
+            {
+                return;
+            }
+
+            var sessionLifetime = await _security
+                .LogInAsync((key, request) => RequestAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation)
+                .ConfigureAwait(false);
+            if (sessionLifetime is { } lifetime)
             {
                 _logInAgainAt = Environment.TickCount64 + (long)lifetime.TotalMilliseconds;
             }
@@ -190,18 +218,21 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         private async ValueTask WithinAsync(TimeSpan timeout, CancellationToken cancellation, Func<Task> step)
         {
             cancellation.ThrowIfCancellationRequested();
-            using var given = cancellation.UnsafeRegister(static connection => ((TcpLeaderConnection)connection!)._socket.Dispose(), this);
+            using var registration = cancellation.UnsafeRegister(static connection => ((TcpLeaderConnection)connection!)._socket.Dispose(), this);
             _limit.Change(timeout, Timeout.InfiniteTimeSpan);
             try
             {
                 await step().ConfigureAwait(false);
             }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException
-                || (e is IOException && (_isLate || cancellation.IsCancellationRequested)))
+            catch (Exception e) when (IsSocketFailure(e, cancellation))
             {
-                throw cancellation.IsCancellationRequested ? new OperationCanceledException(cancellation)
-                    : _isLate && _hasConnected ? new TimeoutException("The leader did not respond in time.")
-                    : new IOException(e.Message, e);
+                cancellation.ThrowIfCancellationRequested();
+                if (_isLate && _hasConnected)
+                {
+                    throw new TimeoutException("The leader did not respond in time.");
+                }
+
+                throw new IOException(e.Message, e);
             }
             finally
             {
@@ -209,24 +240,32 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
         }
 
+        private bool IsSocketFailure(Exception error, CancellationToken cancellation) => error switch
+        {
+            SocketException or ObjectDisposedException => true,
+            IOException => _isLate || cancellation.IsCancellationRequested,
+            _ => false,
+        };
+
         private void GiveUp()
         {
             _isLate = true;
             _socket.Dispose();
         }
 
-        private Task SendNextAsync(ApiKey key, short version, int correlationId, IRequestMessage request, bool mayHurry)
+        private Task SendNextAsync(ApiKey key, short version, int correlationId, IRequestMessage request, bool mayWake)
         {
             lock (_gate)
             {
-                _mayWake = mayHurry;
-                return _sending = SendAsync(_sending, key, version, correlationId, request);
+                _mayWake = mayWake;
+                _sending = SendAsync(_sending, key, version, correlationId, request);
+                return _sending;
             }
         }
 
-        private async Task SendAsync(Task before, ApiKey key, short version, int correlationId, IRequestMessage request)
+        private async Task SendAsync(Task previousSend, ApiKey key, short version, int correlationId, IRequestMessage request)
         {
-            await before.ConfigureAwait(false);
+            await previousSend.ConfigureAwait(false);
             using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
             await WriteAsync(frame.Written).ConfigureAwait(false);
         }
@@ -239,7 +278,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 return;
             }
 
-            for (var sent = 0; sent < bytes.Length;)
+            var sent = 0;
+            while (sent < bytes.Length)
             {
                 sent += await _socket.SendAsync(bytes[sent..], SocketFlags.None).ConfigureAwait(false);
             }
@@ -248,36 +288,61 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         /// <returns>The length of the response, which follows the length prefix in the buffer.</returns>
         private async Task<int> ReceiveAsync(bool isLast)
         {
-            var read = _readAhead.Length;
+            var bytesRead = _readAhead.Length;
             _readAhead.CopyTo(_response);
-            var wanted = FrameSize(read);
-            while (read < wanted)
+            var frameSize = FrameSize(bytesRead);
+            while (bytesRead < frameSize)
             {
                 // Grow the buffer with the bytes received, not with the announced length, because the peer at that address cannot be trusted.
-                if (read == _response.Length)
+                if (bytesRead == _response.Length)
                 {
-                    Array.Resize(ref _response, (int)Math.Min(wanted, 2L * _response.Length));
+                    Array.Resize(ref _response, (int)Math.Min(frameSize, 2L * _response.Length));
                 }
 
-                var received = _secured is null
-                    ? await _socket.ReceiveAsync(_response.AsMemory(read), SocketFlags.None).ConfigureAwait(false)
-                    : await _secured.ReadAsync(_response.AsMemory(read)).ConfigureAwait(false);
-                read += received != 0 ? received : throw new IOException("The leader closed the connection.");
-                wanted = FrameSize(read);
+                var received = await ReadBytesAsync(_response.AsMemory(bytesRead)).ConfigureAwait(false);
+                if (received == 0)
+                {
+                    throw new IOException("The leader closed the connection.");
+                }
+
+                bytesRead += received;
+                frameSize = FrameSize(bytesRead);
             }
 
-            if (isLast && read > wanted) throw new InvalidDataException("The leader sent more bytes than its response has.");
-            _readAhead = _response.AsMemory(wanted..read);
-            return wanted - sizeof(int);
+            if (isLast && bytesRead > frameSize)
+            {
+                throw new InvalidDataException("The leader sent more bytes than its response has.");
+            }
+
+            _readAhead = _response.AsMemory(frameSize..bytesRead);
+            return frameSize - sizeof(int);
+        }
+
+        private ValueTask<int> ReadBytesAsync(Memory<byte> destination)
+        {
+            if (_secured is not null)
+            {
+                return _secured.ReadAsync(destination);
+            }
+
+            return _socket.ReceiveAsync(destination, SocketFlags.None);
         }
 
         /// <summary>The size of the frame in the buffer, as far as the bytes that were read tell.</summary>
-        private int FrameSize(int read)
+        private int FrameSize(int bytesRead)
         {
-            var length = read < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32BigEndian(_response);
-            return length is >= 0 and <= Frames.MaxBytes
-                ? sizeof(int) + length
-                : throw new InvalidDataException($"The leader announces a response of {length} bytes.");
+            if (bytesRead < sizeof(int))
+            {
+                return sizeof(int);
+            }
+
+            var length = BinaryPrimitives.ReadInt32BigEndian(_response);
+            if (length is < 0 or > Frames.MaxBytes)
+            {
+                throw new InvalidDataException($"The leader announces a response of {length} bytes.");
+            }
+
+            return sizeof(int) + length;
         }
     }
 }

@@ -19,9 +19,18 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     {
         const int missedFetches = 6;
         var silentAfter = settings.Timeouts.ForSilence(TimeSpan.FromSeconds(3));
-        var many = settings.MaxWait * missedFetches;
-        silentAfter = many > silentAfter ? many : silentAfter;
-        return new FollowerLiveness(time, silentAfter < settings.MaxLag ? silentAfter : settings.MaxLag);
+        var missedFetchesTime = settings.MaxWait * missedFetches;
+        if (silentAfter < missedFetchesTime)
+        {
+            silentAfter = missedFetchesTime;
+        }
+
+        if (silentAfter > settings.MaxLag)
+        {
+            silentAfter = settings.MaxLag;
+        }
+
+        return new FollowerLiveness(time, silentAfter);
     }
 
     /// <summary>Notes that a fetch of the follower was accepted.</summary>
@@ -39,16 +48,16 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
         }
     }
 
-    public bool IsSilent(int brokerId) => _lastContact.TryGetValue(brokerId, out var heard) && time.GetElapsedTime(heard) > silentAfter;
+    public bool IsSilent(int brokerId) => _lastContact.TryGetValue(brokerId, out var lastFetchAt) && time.GetElapsedTime(lastFetchAt) > silentAfter;
 
     /// <summary>Whether any follower is silent. Call it periodically.</summary>
     /// <param name="isExpected">Whether a follower is an active member of the cluster, as far as this broker knows.</param>
     public bool AnySilent(Func<int, bool> isExpected)
     {
         var now = time.GetTimestamp();
-        var wasAway = time.GetElapsedTime(_lastCheck, now) > silentAfter / 2;
+        var hasStalled = time.GetElapsedTime(_lastCheck, now) > silentAfter / 2;
         _lastCheck = now;
-        if (wasAway)
+        if (hasStalled)
         {
             // This process itself was stalled, so the missing fetches say nothing about the followers.
             foreach (var brokerId in _lastContact.Keys)

@@ -6,6 +6,9 @@ internal sealed class FollowerProgress
     /// <summary>No fetch has come since this leader took over.</summary>
     public const long Unknown = -1;
 
+    /// <summary>A time so long ago that every limit has passed. Subtracting it does not overflow.</summary>
+    public const long NeverMs = long.MinValue / 2;
+
     private long _logEndOffset = Unknown;
     private long _logStartOffset = Unknown;
     private long _leaderEndAtLastFetch = Unknown;
@@ -46,7 +49,10 @@ internal sealed class FollowerProgress
             LastCaughtUpMs = Math.Max(LastCaughtUpMs, _lastFetchMs);
         }
 
-        (LogEndOffset, BrokerEpoch, _leaderEndAtLastFetch, _lastFetchMs) = (fetchOffset, brokerEpoch, leaderEndOffset, nowMs);
+        LogEndOffset = fetchOffset;
+        BrokerEpoch = brokerEpoch;
+        _leaderEndAtLastFetch = leaderEndOffset;
+        _lastFetchMs = nowMs;
     }
 
     /// <summary>
@@ -55,8 +61,8 @@ internal sealed class FollowerProgress
     /// </summary>
     public void Left()
     {
-        LastCaughtUpMs = long.MinValue / 2;
-        _lastFetchMs = long.MinValue / 2;
+        LastCaughtUpMs = NeverMs;
+        _lastFetchMs = NeverMs;
         _leaderEndAtLastFetch = Unknown;
     }
 

@@ -42,29 +42,36 @@ internal sealed class IsrProposals(
         }
     }
 
-    protected override async Task<bool> RequestAsync(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long brokerEpoch, TimeSpan timeout) =>
-        Hand(batch, await controller.AlterAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false));
+    protected override async Task<bool> RequestAsync(
+        IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long brokerEpoch, TimeSpan timeout)
+    {
+        var response = await controller.AlterAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false);
+        return Hand(batch, response);
+    }
 
     private AlterPartitionRequest Request(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long epoch)
     {
         var request = new AlterPartitionRequest { BrokerId = brokerId, BrokerEpoch = epoch };
         foreach (var topic in batch.GroupBy(pair => pair.Key.TopicId))
         {
-            request.Topics.Add(new()
-            {
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(pair => new AlterPartitionRequest.PartitionData
-                {
-                    PartitionIndex = pair.Key.Partition,
-                    LeaderEpoch = pair.Value.Proposal.LeaderEpoch,
-                    PartitionEpoch = pair.Value.Proposal.PartitionEpoch,
-                    NewIsrWithEpochs = [.. pair.Value.Proposal.Isr.Select(member =>
-                        new AlterPartitionRequest.BrokerState { BrokerId = member.BrokerId, BrokerEpoch = member.BrokerEpoch })],
-                })],
-            });
+            var partitions = topic.Select(pair => ToPartitionData(pair.Key.Partition, pair.Value.Proposal));
+            request.Topics.Add(new() { TopicId = topic.Key, Partitions = [.. partitions] });
         }
 
         return request;
+    }
+
+    private static AlterPartitionRequest.PartitionData ToPartitionData(int partition, IsrProposal proposal)
+    {
+        var members = proposal.Isr.Select(member =>
+            new AlterPartitionRequest.BrokerState { BrokerId = member.BrokerId, BrokerEpoch = member.BrokerEpoch });
+        return new()
+        {
+            PartitionIndex = partition,
+            LeaderEpoch = proposal.LeaderEpoch,
+            PartitionEpoch = proposal.PartitionEpoch,
+            NewIsrWithEpochs = [.. members],
+        };
     }
 
     private bool Hand(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, AlterPartitionResponse response)
@@ -75,7 +82,7 @@ internal sealed class IsrProposals(
             return false;
         }
 
-        var handed = 0;
+        var answeredCount = 0;
         foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
@@ -83,16 +90,16 @@ internal sealed class IsrProposals(
                 var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
                 // NOT_CONTROLLER comes from a former controller that does not know yet that it was replaced. It has decided nothing, so the proposal
                 // stays open and is sent to the next controller.
-                if (partition.ErrorCode != ErrorCode.NotController && batch.TryGetValue(id, out var sent))
+                if (partition.ErrorCode != ErrorCode.NotController && batch.TryGetValue(id, out var pending))
                 {
                     var result = new IsrResponse(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]);
-                    Close(id, sent);
-                    sent.Leader.Tell(new ReplicaActor.IsrResponded(sent.Proposal, result), ActorRefs.NoSender);
-                    handed++;
+                    Close(id, pending);
+                    pending.Leader.Tell(new ReplicaActor.IsrResponded(pending.Proposal, result), ActorRefs.NoSender);
+                    answeredCount++;
                 }
             }
         }
 
-        return handed == batch.Count;
+        return answeredCount == batch.Count;
     }
 }

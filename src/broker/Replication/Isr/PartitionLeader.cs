@@ -230,8 +230,8 @@ public sealed class PartitionLeader
         }
 
         // Remove silent followers without waiting for the lag limit, but only if enough in-sync replicas remain.
-        var heard = isr.FindAll(replica => !_brokers.IsSilent(replica));
-        return heard.Count >= EnoughInSync ? heard : isr;
+        var responsiveReplicas = isr.FindAll(replica => !_brokers.IsSilent(replica));
+        return responsiveReplicas.Count >= EnoughInSync ? responsiveReplicas : isr;
     }
 
     /// <summary>The controller has responded to a proposal.</summary>
@@ -266,9 +266,11 @@ public sealed class PartitionLeader
 
     // A returning follower must hold all committed records and have reached the start of this leader epoch. Below that start, its fetch offset may
     // cover records that this leader does not have.
-    private bool MayJoin(int replica, FollowerProgress progress) =>
-        progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset
-        && progress.IsFetching(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
+    private bool MayJoin(int replica, FollowerProgress progress)
+    {
+        var hasRequiredRecords = progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset;
+        return hasRequiredRecords && progress.IsFetching(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
+    }
 
     /// <summary>
     /// Progress counts only for the broker's registered incarnation, and only if the replica's directory is online. A newer incarnation may still be
@@ -279,16 +281,21 @@ public sealed class PartitionLeader
         && broker.Epoch == progress.BrokerEpoch
         && broker.IsOnline(_registration.DirectoryOf(replica));
 
-    private IsrMember Member(int replica) =>
-        new(replica, _followers.TryGetValue(replica, out var progress)
-            ? progress.BrokerEpoch
-            : _brokers.Registration(replica)?.Epoch ?? FollowerProgress.Unknown);
+    private IsrMember Member(int replica)
+    {
+        if (_followers.TryGetValue(replica, out var progress))
+        {
+            return new(replica, progress.BrokerEpoch);
+        }
+
+        return new(replica, _brokers.Registration(replica)?.Epoch ?? FollowerProgress.Unknown);
+    }
 
     private void UpdateFollowers(PartitionRegistration registration)
     {
-        foreach (var gone in _followers.Keys.Where(replica => !registration.Replicas.Contains(replica)).ToList())
+        foreach (var removedReplica in _followers.Keys.Where(replica => !registration.Replicas.Contains(replica)).ToList())
         {
-            _followers.Remove(gone);
+            _followers.Remove(removedReplica);
         }
 
         foreach (var replica in registration.Replicas)
@@ -296,7 +303,8 @@ public sealed class PartitionLeader
             if (replica != _self && !_followers.ContainsKey(replica))
             {
                 // ISR members get the full lag time to send their first fetch to a new leader.
-                _followers.Add(replica, new FollowerProgress { LastCaughtUpMs = _isr.Contains(replica) ? _nowMs : long.MinValue / 2 });
+                var lastCaughtUpMs = _isr.Contains(replica) ? _nowMs : FollowerProgress.NeverMs;
+                _followers.Add(replica, new FollowerProgress { LastCaughtUpMs = lastCaughtUpMs });
             }
         }
 
@@ -308,24 +316,37 @@ public sealed class PartitionLeader
     // already have read up to it.
     private long Advance()
     {
-        var smallest = _ownOffset;
+        var minEndOffset = _ownOffset;
         foreach (var (replica, progress) in _followers)
         {
-            if (progress.LogEndOffset < smallest && HoldsBack(replica, progress))
+            if (progress.LogEndOffset < minEndOffset && HoldsBack(replica, progress))
             {
-                smallest = progress.LogEndOffset;
+                minEndOffset = progress.LogEndOffset;
             }
         }
 
-        HeldByIsr = smallest;
-        return HighWatermark = IsUnderMinIsr ? HighWatermark : Math.Max(HighWatermark, smallest);
+        HeldByIsr = minEndOffset;
+        if (!IsUnderMinIsr)
+        {
+            HighWatermark = Math.Max(HighWatermark, minEndOffset);
+        }
+
+        return HighWatermark;
     }
 
-    // The high watermark also waits for a follower that has caught up and may join. Otherwise, with a busy leader that is alone in the ISR, the
-    // follower would always lack the few records that arrived during its fetch.
-    private bool HoldsBack(int replica, FollowerProgress progress) =>
-        _isr.Contains(replica)
-        || (_proposal is { } proposal && proposal.Isr.Any(member => member.BrokerId == replica))
-        || (progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs)
-            && !_brokers.IsSilent(replica) && IsEligible(replica, progress));
+    private bool HoldsBack(int replica, FollowerProgress progress)
+    {
+        if (_isr.Contains(replica) || IsInProposedIsr(replica))
+        {
+            return true;
+        }
+
+        // The high watermark also waits for a follower that has caught up and may join. Otherwise, with a busy leader
+        // that is alone in the ISR, the follower would always lack the few records that arrived during its fetch.
+        var isCaughtUp = progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs);
+        return isCaughtUp && !_brokers.IsSilent(replica) && IsEligible(replica, progress);
+    }
+
+    private bool IsInProposedIsr(int replica) =>
+        _proposal is { } proposal && proposal.Isr.Any(member => member.BrokerId == replica);
 }

@@ -23,13 +23,35 @@ internal sealed class KeyGuard(Replica replica)
     /// <summary>Whether the append may join those that share the next write. If so, it counts as one of them until <see cref="OnWritten"/>.</summary>
     public bool TryAdd(Append append)
     {
-        if (append.Condition is not { } condition) return _hasUnwrittenPlain = true;
+        if (append.Condition is not { } condition)
+        {
+            _hasUnwrittenPlain = true;
+            return true;
+        }
+
         _unwritten ??= [];
-        var isAffected = condition.AnyVersion ? condition.AppendId is { } id && _unwritten.Contains(id) : _unwritten.Contains(condition.Key);
-        if (_hasUnwrittenPlain || isAffected || !Holds(append)) return false;
+        if (_hasUnwrittenPlain || ConflictsWith(condition, _unwritten) || !Holds(append))
+        {
+            return false;
+        }
+
         _unwritten.Add(condition.Key);
-        if (condition.AppendId is { } own) _unwritten.Add(own);
+        if (condition.AppendId is { } appendId)
+        {
+            _unwritten.Add(appendId);
+        }
+
         return true;
+    }
+
+    private static bool ConflictsWith(KeyCondition condition, HashSet<KeyHash> unwrittenKeys)
+    {
+        if (condition.AnyVersion)
+        {
+            return condition.AppendId is { } appendId && unwrittenKeys.Contains(appendId);
+        }
+
+        return unwrittenKeys.Contains(condition.Key);
     }
 
     public void OnWritten()
@@ -41,12 +63,26 @@ internal sealed class KeyGuard(Replica replica)
     /// <summary>Whether the append's condition, if any, holds for the log as it is.</summary>
     public bool Holds(Append append)
     {
-        if (append.Condition is not { } condition) return true;
+        if (append.Condition is not { } condition)
+        {
+            return true;
+        }
+
         try
         {
             var index = replica.Log.Keys;
-            return index.HasNoneSince(condition.Key, condition.Since, onlyTransactional: condition.AnyVersion)
-                && (!condition.AnyVersion || condition.AppendId is not { } id || index.HasNoneSince(id, condition.Since));
+            if (!index.HasNoneSince(condition.Key, condition.Since, onlyTransactional: condition.AnyVersion))
+            {
+                return false;
+            }
+
+            if (condition.AnyVersion && condition.AppendId is { } appendId)
+            {
+                // The key may have new records, but no other attempt of this append may be among them.
+                return index.HasNoneSince(appendId, condition.Since);
+            }
+
+            return true;
         }
         catch (Exception error) when (error is LogIOException or InvalidDataException)
         {

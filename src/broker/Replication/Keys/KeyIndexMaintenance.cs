@@ -8,15 +8,20 @@ namespace Milena.Replication;
 /// <remarks>Without a topic that has an index, there is no timer and no thread.</remarks>
 internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : IDisposable
 {
-    /// <summary>The entries that all indexes together keep in memory, at about 80 bytes each, and the bounds of one index's share.</summary>
-    private const int TotalEntries = 1 << 19, MinEntries = 1 << 10, MaxEntries = 1 << 16;
+    /// <summary>The entries that all indexes together keep in memory, at about 80 bytes each.</summary>
+    private const int TotalEntries = 1 << 19;
+
+    // The bounds of one index's share of these entries.
+    private const int MinEntries = 1 << 10;
+    private const int MaxEntries = 1 << 16;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MergeBackoff = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<Replica, Work> _replicas = new();
     private readonly DiskThreads _advancing = new("key-index", max: 2);
 
-    /// <summary>A merge can take many seconds, which flushes cannot wait.</summary>
+    /// <summary>Separate from the other threads: a merge can take many seconds, and flushes must not wait for it.</summary>
     private readonly DiskThreads _merging = new("key-index-merge", max: 1);
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _lock = new();
@@ -28,9 +33,14 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     {
         lock (_lock)
         {
-            if (_stopped.IsCancellationRequested || !_replicas.TryAdd(replica, new Work())) return;
+            if (_stopped.IsCancellationRequested || !_replicas.TryAdd(replica, new Work()))
+            {
+                return;
+            }
+
             _timer ??= time.CreateTimer(_ => OnTimer(), null, Interval, Interval);
         }
+
         _ = AdvanceAsync(replica);
     }
 
@@ -38,10 +48,18 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     /// <returns>Completes when there is no more to do, with null, or with why the index cannot follow its log.</returns>
     public Task<string?> AdvanceAsync(Replica replica)
     {
-        if (!_replicas.TryGetValue(replica, out var work)) return Task.FromResult<string?>(null);
+        if (!_replicas.TryGetValue(replica, out var work))
+        {
+            return Task.FromResult<string?>(null);
+        }
+
         lock (work.Lock)
         {
-            if (work.Advancing.IsCompleted) work.Advancing = Task.Run(() => RunAsync(replica, work));
+            if (work.Advancing.IsCompleted)
+            {
+                work.Advancing = Task.Run(() => RunAsync(replica, work));
+            }
+
             return work.Advancing;
         }
     }
@@ -64,12 +82,20 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         _merging.Stop();
     }
 
-    /// <returns>What the index must cover, and what it keeps. Null while a leader has not listed its tiered storage.</returns>
+    /// <returns>
+    /// The first offset that the index must cover, and the first one whose entries it keeps. Null while a leader has
+    /// not listed its tiered storage.
+    /// </returns>
     private static (long Start, long KeepFrom)? RangeOf(Replica replica)
     {
         // A follower does not know where the tiered records begin, and needs their entries if it becomes the leader.
-        if (replica.Log.Settings.RemoteStorageEnable && !replica.Leadership.IsLeader) return (replica.Log.LogStartOffset, 0);
-        return replica.StartOffset is >= 0 and var start ? (start, start) : null;
+        if (replica.Log.Settings.RemoteStorageEnable && !replica.Leadership.IsLeader)
+        {
+            return (replica.Log.LogStartOffset, KeepFrom: 0);
+        }
+
+        var start = replica.StartOffset;
+        return start >= 0 ? (start, start) : null;
     }
 
     private void OnTimer()
@@ -77,42 +103,93 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         _flushEntries = Math.Clamp(TotalEntries / Math.Max(1, _replicas.Count), MinEntries, MaxEntries);
         foreach (var (replica, work) in _replicas)
         {
-            var log = replica.Log;
-            if (replica.Ended.IsCompleted) _replicas.TryRemove(replica, out _);
-            else if (!log.Settings.KeyIndex) _ = AdvanceAsync(replica);
-            else if (RangeOf(replica) is not var (start, keepFrom)) continue;
-            else if (log.Keys.NeedsAdvance(start, keepFrom, _flushEntries)) _ = AdvanceAsync(replica);
-            else MergeIfDue(replica, work, keepFrom);
+            MaintainIndex(replica, work);
+        }
+    }
+
+    private void MaintainIndex(Replica replica, Work work)
+    {
+        var log = replica.Log;
+        if (replica.Ended.IsCompleted)
+        {
+            _replicas.TryRemove(replica, out _);
+            return;
+        }
+
+        if (!log.Settings.KeyIndex)
+        {
+            // Advancing deletes an index that is turned off.
+            _ = AdvanceAsync(replica);
+            return;
+        }
+
+        if (RangeOf(replica) is not { } range)
+        {
+            return;
+        }
+
+        if (log.Keys.NeedsAdvance(range.Start, range.KeepFrom, _flushEntries))
+        {
+            _ = AdvanceAsync(replica);
+        }
+        else
+        {
+            MergeIfDue(replica, work, range.KeepFrom);
         }
     }
 
     private async Task<string?> RunAsync(Replica replica, Work work)
     {
-        var failure = await TryAsync(replica, async () =>
+        var failure = await TryAsync(replica, () => CatchUpOrDeleteIndexAsync(replica, work)).ConfigureAwait(false);
+        // Only the first failure is logged, because the timer repeats a failed attempt every second.
+        if (failure is not null && work.Failure is null)
         {
-            while (replica.Log.Settings.KeyIndex && RangeOf(replica) is var (start, keepFrom))
+            ReplicationEvents.KeyIndexBehind(logger, replica.TopicPartition, failure);
+        }
+
+        work.Failure = failure;
+        return failure;
+    }
+
+    private async Task CatchUpOrDeleteIndexAsync(Replica replica, Work work)
+    {
+        while (replica.Log.Settings.KeyIndex && RangeOf(replica) is { } range)
+        {
+            var log = replica.Log;
+            var hasMore = false;
+            await _advancing
+                .RunAsync(() => hasMore = log.Keys.Advance(range.Start, range.KeepFrom, _flushEntries, _stopped.Token))
+                .ConfigureAwait(false);
+            MergeIfDue(replica, work, range.KeepFrom);
+            if (!hasMore && !await TryAddTieredAsync(replica, log, range.Start).ConfigureAwait(false))
             {
-                var log = replica.Log;
-                var hasMore = false;
-                await _advancing.RunAsync(() => hasMore = log.Keys.Advance(start, keepFrom, _flushEntries, _stopped.Token)).ConfigureAwait(false);
-                MergeIfDue(replica, work, keepFrom);
-                if (!hasMore && !await TryAddTieredAsync(replica, log, start).ConfigureAwait(false)) return;
+                return;
             }
-            if (!replica.Log.Settings.KeyIndex) await DeleteAsync(replica).ConfigureAwait(false);
-        }).ConfigureAwait(false);
-        // The timer repeats a failed attempt every second.
-        if (failure is not null && work.Failure is null) ReplicationEvents.KeyIndexBehind(logger, replica.TopicPartition, failure);
-        return work.Failure = failure;
+        }
+
+        if (!replica.Log.Settings.KeyIndex)
+        {
+            await DeleteAsync(replica).ConfigureAwait(false);
+        }
     }
 
     /// <returns>False if the index needs nothing from tiered storage, or that has nothing to give now.</returns>
     private async Task<bool> TryAddTieredAsync(Replica replica, Log log, long start)
     {
-        var end = log.Keys.End;
+        var indexEnd = log.Keys.End;
         var localStart = log.LogStartOffset;
-        if (end < start || end >= localStart) return false;
-        if (await TieredBatches.ReadAsync(replica, end, localStart, int.MaxValue, time).ConfigureAwait(false) is not { } found) return false;
-        await _advancing.RunAsync(() => log.Keys.AddTiered(end, found.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
+        if (indexEnd < start || indexEnd >= localStart)
+        {
+            return false;
+        }
+
+        var result = await TieredBatches.ReadAsync(replica, indexEnd, localStart, int.MaxValue, time).ConfigureAwait(false);
+        if (result is not { } batches)
+        {
+            return false;
+        }
+
+        await _advancing.RunAsync(() => log.Keys.AddTiered(indexEnd, batches.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
         return true;
     }
 
@@ -131,8 +208,11 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         var index = replica.Log.Keys;
         lock (work.Lock)
         {
-            var backsOff = work.MergeFailedAt is { } failedAt && time.GetElapsedTime(failedAt) < TimeSpan.FromMinutes(1);
-            if (work.Merging.IsCompleted && !backsOff && index.IsMergeDue) work.Merging = MergeAsync();
+            var isBackingOff = work.MergeFailedAt is { } failedAt && time.GetElapsedTime(failedAt) < MergeBackoff;
+            if (work.Merging.IsCompleted && !isBackingOff && index.IsMergeDue)
+            {
+                work.Merging = MergeAsync();
+            }
         }
 
         async Task MergeAsync()
@@ -160,7 +240,12 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         }
         catch (Exception error)
         {
-            if (!error.IsDiskError() && error is not InvalidDataException) ReplicationEvents.KeyIndexFailed(logger, replica.TopicPartition, error);
+            var isExpected = error.IsDiskError() || error is InvalidDataException;
+            if (!isExpected)
+            {
+                ReplicationEvents.KeyIndexFailed(logger, replica.TopicPartition, error);
+            }
+
             return error.Message;
         }
     }

@@ -28,8 +28,14 @@ public sealed class KeyRequests
     /// <summary>As the first version of a read: only the latest record.</summary>
     public const long Latest = -1;
 
-    /// <summary>One read stops after this much work, even without a record, because it runs on the thread of its connection.</summary>
-    private const int MaxBytesRead = 8 << 20, MaxEntriesRead = 10_000;
+    // One read stops after this much work, even without a record, because it runs on the thread of its connection.
+    private const int MaxBytesRead = 8 << 20;
+    private const int MaxEntriesRead = 10_000;
+
+    private const int MaxCatchUpAttempts = 3;
+
+    /// <summary>The <see cref="KeyResult.NextVersion"/> of a complete read.</summary>
+    private const long NoNextVersion = -1;
 
     /// <summary>Later requests of the connection wait too, so a longer wait is left to the client's retries.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
@@ -49,28 +55,48 @@ public sealed class KeyRequests
     public async ValueTask<KeyResult> AppendAsync(Replica replica, KeyAppend append, int timeoutMs)
     {
         var epoch = replica.Leadership.Epoch;
-        var began = _time.GetTimestamp();
+        var startedAt = _time.GetTimestamp();
         try
         {
-            for (var mustSeeEnd = false; ; mustSeeEnd = true)
+            var isRetry = false;
+            while (true)
             {
                 var log = replica.Log;
-                var (start, end) = await IndexAsync(replica, log, mustSeeEnd ? log.LogEndOffset : CommittedEnd(log));
-                if (await DecideAsync(replica, log, epoch, append, start, end) is { } decided) return decided;
+                // A retry must see the records that failed the condition, which may not be committed yet.
+                var requiredEnd = isRetry ? log.LogEndOffset : CommittedEnd(log);
+                var (start, end) = await IndexAsync(replica, log, requiredEnd);
+                if (await DecideAsync(replica, log, epoch, append, start, end) is { } result)
+                {
+                    return result;
+                }
 
                 var completion = new AppendCompletion();
                 var condition = new KeyCondition(append.Key, append.AppendId, end, append.ExpectedVersion == KeyVersion.Any);
                 replica.Actor.Tell(
                     new ReplicaActor.Append(append.Batch, Acks: -1, completion, timeoutMs, epoch) { Condition = condition }, ActorRefs.NoSender);
                 var outcome = await completion.Task;
-                if (outcome.Error == ErrorCode.None) return new KeyResult(ErrorCode.None, Version: outcome.BaseOffset + append.RecordCount - 1);
+                if (outcome.Error == ErrorCode.None)
+                {
+                    return new KeyResult(ErrorCode.None, Version: outcome.BaseOffset + append.RecordCount - 1);
+                }
+
                 if (outcome.MayBeWritten)
                 {
                     return new KeyResult(
                         ErrorCode.NotEnoughReplicasAfterAppend, $"The append may be stored, and be committed later ({outcome.Error}).");
                 }
-                if (outcome.Error != KeyCondition.Changed) return new KeyResult(outcome.Error, outcome.Message);
-                if (_time.GetElapsedTime(began) > MaxWait) throw KeyView.NotIndexed(replica);
+
+                if (outcome.Error != KeyCondition.Changed)
+                {
+                    return new KeyResult(outcome.Error, outcome.Message);
+                }
+
+                if (_time.GetElapsedTime(startedAt) > MaxWait)
+                {
+                    throw KeyView.NotIndexed(replica);
+                }
+
+                isRetry = true;
             }
         }
         catch (Exception error) when (FailureOf(error) is { } failure)
@@ -92,19 +118,30 @@ public sealed class KeyRequests
             var committedEnd = CommittedEnd(log);
             var (start, _) = await IndexAsync(replica, log, committedEnd);
             using var view = new KeyView(replica, log, key, start, _time);
-            if (highWatermark < committedEnd && view.FindLast(key, committedEnd)?.Offset >= log.LastStableOffset(highWatermark))
+            var mayMissAcknowledgedRecord = highWatermark < committedEnd
+                && view.FindLast(key, committedEnd) is { } lastEntry
+                && lastEntry.Offset >= log.LastStableOffset(highWatermark);
+            if (mayMissAcknowledgedRecord)
             {
                 await WhenCommittedAsync(replica, epoch, committedEnd);
                 highWatermark = committedEnd;
             }
 
             // Records behind an open transaction of another key are returned, so that a writer can read what it has appended.
-            var below = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
-            var latest = await view.FindLatestAsync(below);
-            var next = sink is null || latest is not { } last ? -1 : await SendAsync(view, fromVersion, last, sink);
-            if (latest is null) await WhenDeletedAsync(replica, epoch, start);
+            var visibleEnd = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
+            var latest = await view.FindLatestAsync(visibleEnd);
+            var nextVersion = NoNextVersion;
+            if (latest is null)
+            {
+                await WhenDeletedAsync(replica, epoch, start);
+            }
+            else if (sink is not null)
+            {
+                nextVersion = await SendAsync(view, fromVersion, latest.Value, sink);
+            }
+
             ConfirmLeadership(replica, log, epoch);
-            return new KeyResult(ErrorCode.None, null, latest?.Offset ?? start - 1, next);
+            return new KeyResult(ErrorCode.None, Message: null, Version: latest?.Offset ?? start - 1, nextVersion);
         }
         catch (Exception error) when (FailureOf(error) is { } failure)
         {
@@ -113,12 +150,16 @@ public sealed class KeyRequests
     }
 
     /// <summary>No record from here on has been acknowledged. A new leader's high watermark may lag behind that of its predecessor.</summary>
-    private static long CommittedEnd(Log log) =>
-        Math.Max(log.HighWatermark, log.LeaderEpochs.Starts is [.., var latest] ? latest.StartOffset : 0);
+    private static long CommittedEnd(Log log)
+    {
+        var highWatermark = log.HighWatermark;
+        var epochStartOffset = log.LeaderEpochs.Starts is [.., var latest] ? latest.StartOffset : 0;
+        return Math.Max(highWatermark, epochStartOffset);
+    }
 
     private static KeyResult? FailureOf(Exception error) => error switch
     {
-        KeyRequestException refused => new KeyResult(refused.Error, refused.Detail),
+        KeyRequestException rejection => new KeyResult(rejection.Error, rejection.Detail),
         LogIOException => new KeyResult(ErrorCode.KafkaStorageError),
         InvalidDataException => new KeyResult(ErrorCode.CorruptMessage, error.Message),
         _ => null,
@@ -127,62 +168,104 @@ public sealed class KeyRequests
     /// <returns>The version at which to continue; -1 after the last record.</returns>
     private async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
-        var below = last.Offset + 1;
-        var count = 0;
-        var began = _time.GetTimestamp();
-        foreach (var entry in fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, below), below))
+        var end = last.Offset + 1;
+        var entriesRead = 0;
+        var startedAt = _time.GetTimestamp();
+        var entries = fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, end), end);
+        foreach (var entry in entries)
         {
             await view.MoveToAsync(entry);
-            var wantsMore = !view.TryRead(entry, out var record) || sink(view.Header, record);
-            // Each record in tiered storage may take a download of its own.
-            var isEnough = view.BytesRead >= MaxBytesRead || ++count >= MaxEntriesRead || _time.GetElapsedTime(began) > MaxWait;
-            if (entry.Offset < last.Offset && (!wantsMore || isEnough)) return entry.Offset + 1;
+            var wantsMore = true;
+            if (view.TryRead(entry, out var record))
+            {
+                wantsMore = sink(view.Header, record);
+            }
+
+            entriesRead++;
+            // Time is limited too, because each record in tiered storage may take a download of its own.
+            var hasReachedLimit = view.BytesRead >= MaxBytesRead
+                || entriesRead >= MaxEntriesRead
+                || _time.GetElapsedTime(startedAt) > MaxWait;
+            var mustStop = !wantsMore || hasReachedLimit;
+            if (mustStop && entry.Offset < last.Offset)
+            {
+                return entry.Offset + 1;
+            }
         }
-        return -1;
+
+        return NoNextVersion;
     }
 
     /// <returns>Null if the batch is to be appended, as far as the log below <paramref name="end"/> shows.</returns>
     private async ValueTask<KeyResult?> DecideAsync(Replica replica, Log log, int epoch, KeyAppend append, long start, long end)
     {
         using var view = new KeyView(replica, log, append.Key, start, _time);
-        var pending = log.FirstUnstableOffset is { } unstable ? view.FindTransactional(unstable, end) : null;
+        long? unstableOffset = null;
+        if (log.FirstUnstableOffset is { } firstUnstableOffset)
+        {
+            unstableOffset = view.FindTransactional(firstUnstableOffset, end);
+        }
+
         var expected = append.ExpectedVersion;
         var version = KeyVersion.None;
-        var matches = pending is null;
-        if (matches && expected != KeyVersion.Any)
+        var versionMatches = unstableOffset is null;
+        if (versionMatches && expected != KeyVersion.Any)
         {
             var latest = await view.FindLatestAsync(end);
             version = latest?.Offset ?? start - 1;
-            matches = expected == version || (expected == KeyVersion.None && latest is null);
+            var isAbsentAsExpected = expected == KeyVersion.None && latest is null;
+            versionMatches = expected == version || isAbsentAsExpected;
         }
 
         // The first attempt of an append has changed the version, so a retry cannot match it.
-        var mayBeRetry = !matches || expected == KeyVersion.Any || !append.IsIdNew;
-        var first = mayBeRetry && append.AppendId is { } id ? await view.FindAppendAsync(id, end) : null;
-        if (first is null && matches) return null;
-        if (first is null && pending is not null)
+        var mayBeRetry = !versionMatches || expected == KeyVersion.Any || !append.IsIdNew;
+        KeyEntry? firstAttempt = null;
+        if (mayBeRetry && append.AppendId is { } appendId)
         {
-            return new KeyResult(
-                ErrorCode.ConcurrentTransactions, $"The key has a record at offset {pending} in a transaction that is not stable yet.");
+            firstAttempt = await view.FindAppendAsync(appendId, end);
         }
 
-        version = first?.Offset ?? version;
-        await (version < start ? WhenDeletedAsync(replica, epoch, start) : WhenCommittedAsync(replica, epoch, version + 1));
+        if (firstAttempt is null && versionMatches)
+        {
+            return null;
+        }
+
+        if (firstAttempt is null && unstableOffset is not null)
+        {
+            return new KeyResult(
+                ErrorCode.ConcurrentTransactions, $"The key has a record at offset {unstableOffset} in a transaction that is not stable yet.");
+        }
+
+        version = firstAttempt?.Offset ?? version;
+        if (version < start)
+        {
+            await WhenDeletedAsync(replica, epoch, start);
+        }
+        else
+        {
+            await WhenCommittedAsync(replica, epoch, version + 1);
+        }
+
         ConfirmLeadership(replica, log, epoch);
-        return new KeyResult(first is null ? KeyIndexes.Conflict : ErrorCode.None, Version: version);
+        var error = firstAttempt is null ? KeyIndexes.Conflict : ErrorCode.None;
+        return new KeyResult(error, Version: version);
     }
 
-    /// <returns>The partition's first offset, and how far its log is indexed: at least up to <paramref name="wanted"/>.</returns>
-    private async ValueTask<(long Start, long End)> IndexAsync(Replica replica, Log log, long wanted)
+    /// <returns>The partition's first offset, and how far its log is indexed: at least up to <paramref name="requiredEnd"/>.</returns>
+    private async ValueTask<(long Start, long End)> IndexAsync(Replica replica, Log log, long requiredEnd)
     {
         string? failure = null;
-        for (var attempt = 0; attempt < 3 && failure is null; attempt++)
+        for (var attempt = 0; attempt < MaxCatchUpAttempts && failure is null; attempt++)
         {
             var start = replica.StartOffset;
-            if (start >= 0 && log.Keys.TryCatchUp(start, wanted) is >= 0 and var end)
+            if (start >= 0)
             {
-                _maintenance.FlushIfDue(replica, log.Keys);
-                return (start, end);
+                var end = log.Keys.TryCatchUp(start, requiredEnd);
+                if (end >= 0)
+                {
+                    _maintenance.FlushIfDue(replica, log.Keys);
+                    return (start, end);
+                }
             }
 
             var advancing = _maintenance.AdvanceAsync(replica);
@@ -197,17 +280,18 @@ public sealed class KeyRequests
     private ValueTask WhenCommittedAsync(Replica replica, int epoch, long end) =>
         WhenAsync(replica, epoch, () => replica.HighWatermark >= end);
 
-    /// <summary>A key without records has its version from the log start, which no successor may move back. A tier has one start.</summary>
+    /// <summary>Waits until no later leader can move the log start back: it gives a key without records its version.</summary>
+    /// <remarks>A tiered partition needs no wait, because all its replicas share the start of the tiered storage.</remarks>
     private ValueTask WhenDeletedAsync(Replica replica, int epoch, long start) =>
         WhenAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
 
-    private async ValueTask WhenAsync(Replica replica, int epoch, Func<bool> holds)
+    private async ValueTask WhenAsync(Replica replica, int epoch, Func<bool> condition)
     {
-        if (holds()) return;
+        if (condition()) return;
         using var timeout = new CancellationTokenSource(MaxWait, _time);
         try
         {
-            if (!await replica.WhenAsync(holds, epoch, timeout.Token))
+            if (!await replica.WhenAsync(condition, epoch, timeout.Token))
             {
                 throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
             }
@@ -221,8 +305,8 @@ public sealed class KeyRequests
     /// <summary>Call it after the log was read. In another epoch, it may have been truncated meanwhile.</summary>
     private void ConfirmLeadership(Replica replica, Log log, int epoch)
     {
-        if (replica.Leadership is not { IsLeader: true } leadership || leadership.Epoch != epoch || replica.Log != log
-            || !_lease.MayRespond(replica, epoch))
+        var leadsInEpoch = replica.Leadership is { IsLeader: true } leadership && leadership.Epoch == epoch;
+        if (!leadsInEpoch || replica.Log != log || !_lease.MayRespond(replica, epoch))
         {
             throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
         }

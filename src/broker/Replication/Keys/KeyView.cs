@@ -36,37 +36,81 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
 
     private ReadOnlySpan<byte> Records => _unpacked is null ? _batch!.Span[RecordBatchHeader.Size..] : _unpacked.Span;
 
-    public static KeyRequestException NotIndexed(Replica replica, string? failure = null) => new(
-        ErrorCode.OffsetNotAvailable,
-        failure is null
-            ? $"The key index of {replica.TopicPartition} is being built from the log. Try again later."
-            : $"The key index of {replica.TopicPartition} cannot follow the log: {failure}");
+    public static KeyRequestException NotIndexed(Replica replica, string? failure = null)
+    {
+        var message = failure switch
+        {
+            null => $"The key index of {replica.TopicPartition} is being built from the log. Try again later.",
+            _ => $"The key index of {replica.TopicPartition} cannot follow the log: {failure}",
+        };
+        return new(ErrorCode.OffsetNotAvailable, message);
+    }
 
-    /// <param name="of">The key's hash, or that of one of its append ids.</param>
-    public KeyEntry? FindLast(KeyHash of, long below) =>
-        !log.Keys.TryFindLast(of, start, below, out var entry) ? throw NotIndexed(replica) : entry?.Offset >= start ? entry : null;
+    /// <param name="keyOrAppendId">The key's hash, or that of one of its append ids.</param>
+    public KeyEntry? FindLast(KeyHash keyOrAppendId, long below)
+    {
+        if (!log.Keys.TryFindLast(keyOrAppendId, start, below, out var entry))
+        {
+            throw NotIndexed(replica);
+        }
+
+        return entry is { } found && found.Offset >= start ? found : null;
+    }
 
     /// <summary>The key's entries in a range, ascending.</summary>
     public IEnumerable<KeyEntry> Entries(long from, long below)
     {
-        for (from = Math.Max(from, start); from < below;)
+        var nextOffset = Math.Max(from, start);
+        while (nextOffset < below)
         {
-            if (!log.Keys.TryCollect(hash, from, below, EntriesAtOnce, out var entries)) throw NotIndexed(replica);
-            foreach (var entry in entries) yield return entry;
-            from = entries.Count < EntriesAtOnce ? below : entries[^1].Offset + 1;
+            if (!log.Keys.TryCollect(hash, nextOffset, below, EntriesAtOnce, out var entries))
+            {
+                throw NotIndexed(replica);
+            }
+
+            foreach (var entry in entries)
+            {
+                yield return entry;
+            }
+
+            if (entries.Count < EntriesAtOnce)
+            {
+                yield break;
+            }
+
+            nextOffset = entries[^1].Offset + 1;
         }
     }
 
     /// <summary>The offset of the key's first record in a range that belongs to a transaction; null if there is none.</summary>
-    public long? FindTransactional(long from, long below) =>
-        from >= below ? null : Entries(from, below).Where(entry => entry.MayBeAborted).Select(entry => (long?)entry.Offset).FirstOrDefault();
+    public long? FindTransactional(long from, long below)
+    {
+        if (from >= below)
+        {
+            return null;
+        }
+
+        foreach (var entry in Entries(from, below))
+        {
+            if (entry.MayBeAborted)
+            {
+                return entry.Offset;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Where to begin reading, without the entries whose records compaction has removed.</summary>
     public long SkipCompacted(long from, long below)
     {
-        var cleaned = Math.Min(below, log.Keys.CleanedOffset);
-        var last = cleaned > Math.Max(from, start) ? FindLast(hash, cleaned) : null;
-        while (last is { MayBeAborted: true } entry) last = FindLast(hash, entry.Offset);
+        var cleanedEnd = Math.Min(below, log.Keys.CleanedOffset);
+        var last = cleanedEnd > Math.Max(from, start) ? FindLast(hash, cleanedEnd) : null;
+        while (last is { MayBeAborted: true } entry)
+        {
+            last = FindLast(hash, entry.Offset);
+        }
+
         return Math.Max(from, last?.Offset ?? 0);
     }
 
@@ -77,39 +121,76 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         while (last is { MayBeAborted: true } entry)
         {
             await MoveToAsync(entry);
-            if (TryRead(entry, out _)) break;
-            last = FindLast(hash, _isAborted ? Header.BaseOffset : entry.Offset);
+            if (TryRead(entry, out _))
+            {
+                break;
+            }
+
+            // An aborted batch is skipped as a whole.
+            var searchBelow = _isAborted ? Header.BaseOffset : entry.Offset;
+            last = FindLast(hash, searchBelow);
         }
+
         return last;
     }
 
     /// <summary>The last record of the key's append with this id; null if the log has none.</summary>
     public async ValueTask<KeyEntry?> FindAppendAsync(KeyHash id, long below)
     {
-        if (FindLast(id, below) is { } found) return found;
-        // The index forgets the ids of compacted offsets. The key has one record there, which has its own in a header.
-        var cleaned = Math.Min(below, log.Keys.CleanedOffset);
-        if (cleaned <= start || await FindLatestAsync(cleaned) is not { } kept) return null;
-        await MoveToAsync(kept);
-        return TryRead(kept, out var record) && hash.WithAppendId(KeyBatches.AppendIdOf(record)) == id ? kept : null;
+        if (FindLast(id, below) is { } found)
+        {
+            return found;
+        }
+
+        // The index drops the append ids of compacted offsets. The key has only one record left there, which carries
+        // its append id in a header.
+        var cleanedEnd = Math.Min(below, log.Keys.CleanedOffset);
+        if (cleanedEnd <= start)
+        {
+            return null;
+        }
+
+        if (await FindLatestAsync(cleanedEnd) is not { } retainedEntry)
+        {
+            return null;
+        }
+
+        await MoveToAsync(retainedEntry);
+        var hasSameId = TryRead(retainedEntry, out var record) && hash.WithAppendId(KeyBatches.AppendIdOf(record)) == id;
+        return hasSameId ? retainedEntry : null;
     }
 
     /// <summary>Reads an entry's batch, unless it is the current one.</summary>
-    public ValueTask MoveToAsync(KeyEntry entry) =>
-        _header is { } header && entry.Offset >= _current.Offset && entry.Offset <= header.LastOffset ? default : LoadAsync(entry);
+    public ValueTask MoveToAsync(KeyEntry entry)
+    {
+        var isLoaded = _header is { } header && entry.Offset >= _current.Offset && entry.Offset <= header.LastOffset;
+        return isLoaded ? ValueTask.CompletedTask : LoadAsync(entry);
+    }
 
     /// <summary>Finds an entry's record, after <see cref="MoveToAsync"/>. False if it is aborted, or no longer in the log.</summary>
     public bool TryRead(KeyEntry entry, out RecordView record)
     {
         record = default;
-        if (_header is not { BaseOffset: var baseOffset } || _isAborted) return false;
-        var from = _current.Position;
-        var reader = new RecordReader(Records[from..]);
-        for (var at = from; reader.TryRead(out record); at = from + reader.Position)
+        if (_header is null || _isAborted)
         {
-            _current = (at, baseOffset + record.OffsetDelta);
-            if (_current.Offset >= entry.Offset) return _current.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
+            return false;
         }
+
+        var baseOffset = Header.BaseOffset;
+        var startPosition = _current.Position;
+        var reader = new RecordReader(Records[startPosition..]);
+        var recordPosition = startPosition;
+        while (reader.TryRead(out record))
+        {
+            _current = (recordPosition, baseOffset + record.OffsetDelta);
+            if (_current.Offset >= entry.Offset)
+            {
+                return _current.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
+            }
+
+            recordPosition = startPosition + reader.Position;
+        }
+
         if (reader.Failed)
         {
             throw new InvalidDataException($"The batch at offset {baseOffset} holds a malformed record.");
@@ -134,33 +215,64 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         _unpacked = null;
         _header = null;
         _isAborted = false;
-        var error = KeyBatches.Read(log, entry, _batch);
-        if (error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
-        {
-            throw new KeyRequestException(
-                error, error == ErrorCode.CorruptMessage ? $"The log of {replica.TopicPartition} is damaged at offset {entry.Offset}." : null);
-        }
-        IEnumerable<AbortedTransaction> aborted = entry.MayBeAborted && error == ErrorCode.None
-            ? log.AbortedTransactions(entry.Offset, entry.Offset + 1)
-            : [];
-        // Checked last: the list lacks the transactions of a segment that was deleted meanwhile.
+        var aborted = ReadLocalBatch(entry, _batch);
+
+        // The log start is checked last, because the aborted transactions lack those of a segment deleted meanwhile.
         var localStart = log.LogStartOffset;
         if (entry.Offset < localStart)
         {
             _batch.Clear();
             // Skipping the record would make an older one pass for the latest.
-            if (entry.Offset < replica.StartOffset) throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "Records were deleted meanwhile.");
-            var found = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time)
+            if (entry.Offset < replica.StartOffset)
+            {
+                throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "Records were deleted meanwhile.");
+            }
+
+            var tiered = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time)
                 ?? throw new KeyRequestException(
                     ErrorCode.OffsetNotAvailable, $"Tiered storage has not returned offset {entry.Offset} of {replica.TopicPartition} yet.");
-            _batch.Append(found.Records.Span);
-            aborted = found.Aborted;
+            _batch.Append(tiered.Records.Span);
+            aborted = tiered.Aborted;
         }
+
         BytesRead += _batch.Length;
-        if (RecordBatchHeader.TryRead(_batch.Span, out var header) != ErrorCode.None || header.IsControl || header.BaseOffset > entry.Offset) return;
+        OpenBatch(entry, _batch.Span, aborted);
+    }
+
+    /// <returns>The aborted transactions that may contain the entry.</returns>
+    private IEnumerable<AbortedTransaction> ReadLocalBatch(KeyEntry entry, PooledBytes destination)
+    {
+        var error = KeyBatches.Read(log, entry, destination);
+        switch (error)
+        {
+            case ErrorCode.None when entry.MayBeAborted:
+                return log.AbortedTransactions(entry.Offset, entry.Offset + 1);
+            case ErrorCode.None or ErrorCode.OffsetOutOfRange:
+                return [];
+            case ErrorCode.CorruptMessage:
+                throw new KeyRequestException(
+                    error, $"The log of {replica.TopicPartition} is damaged at offset {entry.Offset}.");
+            default:
+                throw new KeyRequestException(error);
+        }
+    }
+
+    /// <summary>Makes the batch the current one, unless it cannot hold the entry's record.</summary>
+    private void OpenBatch(KeyEntry entry, ReadOnlySpan<byte> batch, IEnumerable<AbortedTransaction> aborted)
+    {
+        var isValid = RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None;
+        if (!isValid || header.IsControl || header.BaseOffset > entry.Offset)
+        {
+            return;
+        }
+
         _isAborted = header.IsTransactional && aborted.Any(transaction => Covers(transaction, header));
-        _unpacked = _isAborted ? null : KeyBatches.Unpack(header, _batch.Span);
-        BytesRead += _unpacked?.Length ?? 0;
+        if (!_isAborted)
+        {
+            _unpacked = KeyBatches.Unpack(header, batch);
+            BytesRead += _unpacked?.Length ?? 0;
+        }
+
         _header = header;
         _current = (0, header.BaseOffset);
     }

@@ -3,7 +3,7 @@ namespace Milena.Replication;
 /// <summary>Keeps a former leader from showing a key's old version after its successor has acknowledged a newer one.</summary>
 internal interface ILeaderLease
 {
-    /// <summary>Whether the replica may give a response that no commit confirms.</summary>
+    /// <summary>Whether the replica may respond without a commit that would prove it is still the leader.</summary>
     bool MayRespond(Replica replica, int epoch);
 
     /// <summary>Whether no replica that may lead next has records below an offset.</summary>
@@ -11,8 +11,8 @@ internal interface ILeaderLease
 }
 
 /// <remarks>
-/// A leader responds only while it has applied all metadata that is older than <see cref="ControllerContact.Window"/>, and its successor waits that
-/// long. It need not if the former leader is in the ISR: nothing is committed until that follows.
+/// A leader responds only while it has applied all metadata that is older than <see cref="ControllerContact.Window"/>,
+/// and its successor waits that long before it appends.
 /// </remarks>
 internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
 {
@@ -20,9 +20,16 @@ internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact co
         contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1) && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
     /// <summary>Whether the lease of the replica's predecessor is over.</summary>
-    public bool MayAppend(Replica replica) =>
-        replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window
-        || metadata.RegistrationOf(replica.Id)?.Isr.Contains(former.BrokerId) == true;
+    public bool MayAppend(Replica replica)
+    {
+        if (replica.FormerLeader is not { } former || time.GetElapsedTime(former.ReplacedAt) >= contact.Window)
+        {
+            return true;
+        }
+
+        // No wait is needed if the former leader is in the ISR: nothing is committed until it follows the new leader.
+        return metadata.RegistrationOf(replica.Id) is { } registration && registration.Isr.Contains(former.BrokerId);
+    }
 
     public bool IsDeletedEverywhere(Replica replica, long offset) =>
         metadata.RegistrationOf(replica.Id) is { Isr: var isr } && replica.LowWatermark(isr.Contains) >= offset;

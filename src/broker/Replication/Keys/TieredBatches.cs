@@ -14,16 +14,21 @@ internal static class TieredBatches
     public static async Task<TierRecords?> ReadAsync(Replica replica, long offset, long localStart, int maxBytes, TimeProvider time)
     {
         var wait = new FetchWait();
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         replica.Waiters.Add(wait);
         try
         {
-            for (var left = Timeout; left > TimeSpan.Zero; left = Timeout - time.GetElapsedTime(began))
+            for (var remaining = Timeout; remaining > TimeSpan.Zero; remaining = Timeout - time.GetElapsedTime(startedAt))
             {
                 wait.Rearm();
-                var found = replica.Tier?.Read(offset, localStart, maxBytes, atLeastOneBatch: true);
-                if (found is not { IsBehind: false, Records.IsEmpty: true }) return found;
-                await wait.WaitAsync(left, time, CancellationToken.None).ConfigureAwait(false);
+                var result = replica.Tier?.Read(offset, localStart, maxBytes, atLeastOneBatch: true);
+                var isLoading = result is { IsBehind: false, Records.IsEmpty: true };
+                if (!isLoading)
+                {
+                    return result;
+                }
+
+                await wait.WaitAsync(remaining, time, CancellationToken.None).ConfigureAwait(false);
             }
             return null;
         }

@@ -17,7 +17,7 @@ internal sealed class ActiveReplicas
     /// <summary>Replicas that are added meanwhile stay for the next call.</summary>
     public IEnumerable<Replica> Take()
     {
-        for (var left = _queue.Count; left > 0 && _queue.TryDequeue(out var replica); left--)
+        for (var remaining = _queue.Count; remaining > 0 && _queue.TryDequeue(out var replica); remaining--)
         {
             replica.ExchangeActive(false);
             yield return replica;

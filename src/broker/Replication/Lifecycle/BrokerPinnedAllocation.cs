@@ -14,7 +14,12 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
     public Task<IActorRef> AllocateShard(
         IActorRef requester, string shardId, IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
     {
-        var region = Home(shardId) is { } home ? currentShardAllocations.Keys.FirstOrDefault(candidate => AddressOf(candidate) == home) : null;
+        IActorRef? region = null;
+        if (Home(shardId) is { } pinnedAddress)
+        {
+            region = currentShardAllocations.Keys.FirstOrDefault(candidate => AddressOf(candidate) == pinnedAddress);
+        }
+
         // Returning Nobody leaves the shard unallocated and its messages buffered; the region asks again until the broker is there. A failed task
         // would do the same, but would log an error whenever a node asks just before the shard coordinator knows it.
         return Task.FromResult(region ?? ActorRefs.Nobody);
@@ -28,10 +33,13 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
             from allocation in currentShardAllocations
             where IsUp(AddressOf(allocation.Key))
             from shardId in allocation.Value
-            where !rebalanceInProgress.Contains(shardId) && Home(shardId) is { } home && home != AddressOf(allocation.Key) && IsUp(home)
+            where !rebalanceInProgress.Contains(shardId) && ShouldMoveShard(shardId, allocation.Key)
             select shardId;
         return Task.FromResult<IImmutableSet<string>>(misplaced.ToImmutableHashSet());
     }
+
+    private bool ShouldMoveShard(string shardId, IActorRef region) =>
+        Home(shardId) is { } pinnedAddress && pinnedAddress != AddressOf(region) && IsUp(pinnedAddress);
 
     private Address? Home(string shardId) =>
         int.TryParse(shardId, out var brokerId) ? brokerAddress(brokerId) : null;

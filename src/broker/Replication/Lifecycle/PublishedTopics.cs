@@ -20,15 +20,22 @@ public sealed class PublishedTopics
     /// <returns>The partitions that have changed; all of them if the settings have changed.</returns>
     public IReadOnlyList<int> Publish(PublishedTopic published)
     {
-        var before = _topics.GetValueOrDefault(published.Topic.Id);
+        var previous = _topics.GetValueOrDefault(published.Topic.Id);
         _topics[published.Topic.Id] = published;
-        var all = Enumerable.Range(0, published.Topic.Partitions.Length);
-        return before is null || before.MinInSyncReplicas != published.MinInSyncReplicas || before.Settings != published.Settings
-            || before.Mirror != published.Mirror
-            ? [.. all]
-            // Comparing references is enough, because images share unchanged registrations.
-            : [.. all.Where(index => !ReferenceEquals(before.Topic.Find(index), published.Topic.Partitions[index]))];
+        var indexes = Enumerable.Range(0, published.Topic.Partitions.Length);
+        if (previous is null || HaveDifferentSettings(previous, published))
+        {
+            return [.. indexes];
+        }
+
+        // Comparing references is enough, because images share unchanged registrations.
+        return [.. indexes.Where(index => !ReferenceEquals(previous.Topic.Find(index), published.Topic.Partitions[index]))];
     }
 
     public void Forget(Guid topic) => _topics.Remove(topic);
+
+    private static bool HaveDifferentSettings(PublishedTopic previous, PublishedTopic current) =>
+        previous.MinInSyncReplicas != current.MinInSyncReplicas
+        || previous.Settings != current.Settings
+        || previous.Mirror != current.Mirror;
 }

@@ -135,11 +135,21 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>The topics whose settings may have changed: a broker's settings are the defaults of all topics.</summary>
-    private static IEnumerable<Guid> ConfiguredIn(ImageChange change) =>
-        change.ChangedConfigs.Any(resource => resource.Type == ConfigResourceType.Broker && !MirrorsImage.IsStoredIn(resource))
-            ? change.Image.TopicsById.Keys
-            : change.ChangedConfigs.Where(resource => resource.Type == ConfigResourceType.Topic)
-                .Select(resource => change.Image.FindTopic(resource.Name)).OfType<TopicImage>().Select(topic => topic.Id);
+    private static IEnumerable<Guid> ConfiguredIn(ImageChange change)
+    {
+        var hasBrokerConfigChanged = change.ChangedConfigs
+            .Any(resource => resource.Type == ConfigResourceType.Broker && !MirrorsImage.IsStoredIn(resource));
+        if (hasBrokerConfigChanged)
+        {
+            return change.Image.TopicsById.Keys;
+        }
+
+        return change.ChangedConfigs
+            .Where(resource => resource.Type == ConfigResourceType.Topic)
+            .Select(resource => change.Image.FindTopic(resource.Name))
+            .OfType<TopicImage>()
+            .Select(topic => topic.Id);
+    }
 
     /// <summary>The topics whose role in a mirror has changed since the last image. The cluster's first mirror affects all topics.</summary>
     private List<Guid> MirroredIn(MetadataImage image)
@@ -151,11 +161,15 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return [.. image.TopicsById.Keys];
         }
 
-        var before = previous.Mirrors;
-        var now = image.Mirrors;
-        return ReferenceEquals(before, now)
-            ? []
-            : [.. before.Topics.Keys.Union(now.Topics.Keys).Where(id => MirrorRole.Of(before.Find(id)) != MirrorRole.Of(now.Find(id)))];
+        var oldMirrors = previous.Mirrors;
+        var newMirrors = image.Mirrors;
+        if (ReferenceEquals(oldMirrors, newMirrors))
+        {
+            return [];
+        }
+
+        var topicIds = oldMirrors.Topics.Keys.Union(newMirrors.Topics.Keys);
+        return [.. topicIds.Where(id => MirrorRole.Of(oldMirrors.Find(id)) != MirrorRole.Of(newMirrors.Find(id)))];
     }
 
     private void Follow(MetadataImage image, TopicImage topic)
@@ -272,7 +286,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private void OnStartFailed(ReplicaId id)
     {
         // With a log on a working disk, the next attempt may succeed.
-        _someHaveNoRole |= _host.Logs.Find(id) is { HasDiskFailed: false };
+        if (_host.Logs.Find(id) is { HasDiskFailed: false })
+        {
+            _someHaveNoRole = true;
+        }
+
         FinishStart(id);
         BeginNext();
     }
@@ -282,16 +300,21 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// </summary>
     private void FinishStart(ReplicaId id)
     {
-        if (_startQueue.End(id) is not { } ended)
+        var start = _startQueue.End(id);
+        if (start is null)
         {
             return;
         }
 
-        // A deleted topic disappears from the metadata before this actor gets the change, and its folder must be deleted before
-        // another topic gets the name.
-        if (ended.IsWithdrawn || (_host.Metadata.PartitionOf(id) is null && _deleting.Add(ended.Partition)))
+        if (start.IsWithdrawn)
         {
-            Delete(id, ended.Partition);
+            Delete(id, start.Partition);
+        }
+        else if (_host.Metadata.PartitionOf(id) is null)
+        {
+            // A deleted topic disappears from the metadata before this actor gets the change, and its folder must be
+            // deleted before another topic gets the name.
+            DeleteReplicaOnce(id, start.Partition);
         }
     }
 
@@ -359,7 +382,15 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
         _startQueue.End(id);
         var isHere = _host.Directory.Find(id.TopicId, id.Partition) is not null || _host.LogDirectories.Find(partition, id.TopicId) is not null;
-        if (isHere && _deleting.Add(partition))
+        if (isHere)
+        {
+            DeleteReplicaOnce(id, partition);
+        }
+    }
+
+    private void DeleteReplicaOnce(ReplicaId id, TopicPartition partition)
+    {
+        if (_deleting.Add(partition))
         {
             Delete(id, partition);
         }
@@ -367,20 +398,20 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void Delete(ReplicaId id, TopicPartition partition)
     {
-        var ended = Task.CompletedTask;
+        var actorStopped = Task.CompletedTask;
         if (_host.Directory.Find(id.TopicId, id.Partition) is { } replica)
         {
             var reply = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             replica.Actor.Tell(new ReplicaActor.Retire(reply), ActorRefs.NoSender);
-            ended = reply.Task;
+            actorStopped = reply.Task;
         }
 
-        DeleteWhenEndedAsync(id, partition, ended).PipeTo(Self);
+        DeleteWhenEndedAsync(id, partition, actorStopped).PipeTo(Self);
     }
 
-    private async Task<Deleted> DeleteWhenEndedAsync(ReplicaId id, TopicPartition partition, Task ended)
+    private async Task<Deleted> DeleteWhenEndedAsync(ReplicaId id, TopicPartition partition, Task actorStopped)
     {
-        await ended.ConfigureAwait(false);
+        await actorStopped.ConfigureAwait(false);
         try
         {
             await _host.Moves.CancelAsync(partition).ConfigureAwait(false);

@@ -73,30 +73,30 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     /// <summary>
     /// If the interval is not positive, the message is sent once, at the start. Kafka accepts any number for these settings and does the same.
     /// </summary>
-    private void Repeat(object due, TimeSpan interval)
+    private void Repeat(object message, TimeSpan interval)
     {
         if (interval > TimeSpan.Zero)
         {
-            Timers!.StartPeriodicTimer(due, due, interval);
+            Timers!.StartPeriodicTimer(message, message, interval);
         }
         else
         {
-            Self.Tell(due, ActorRefs.NoSender);
+            Self.Tell(message, ActorRefs.NoSender);
         }
     }
 
     /// <returns>Null if the message is sent only once.</returns>
-    private ITimer? RepeatByRecordTime(object due, TimeSpan interval)
+    private ITimer? RepeatByRecordTime(object message, TimeSpan interval)
     {
         if (interval <= TimeSpan.Zero)
         {
-            Repeat(due, interval);
+            Repeat(message, interval);
             return null;
         }
 
         var self = Self;
         var period = interval < MaxTimer ? interval : MaxTimer;
-        return _host.RecordTime.CreateTimer(_ => self.Tell(due, ActorRefs.NoSender), null, period, period);
+        return _host.RecordTime.CreateTimer(_ => self.Tell(message, ActorRefs.NoSender), null, period, period);
     }
 
     private void OnCheckpointDue()
@@ -137,9 +137,19 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     }
 
     /// <summary>Whether all replicas are in sync and have all records, so that time alone cannot change the ISR.</summary>
-    private bool IsFullyReplicated(Replica replica) =>
-        _host.Metadata.RegistrationOf(replica.Id) is { } partition && partition.Isr.Length == partition.Replicas.Length
-        && partition.Isr.All(id => id == _host.BrokerId || (replica.FollowerEnd(id) == replica.Log.LogEndOffset && !_host.Followers.IsSilent(id)));
+    private bool IsFullyReplicated(Replica replica)
+    {
+        var partition = _host.Metadata.RegistrationOf(replica.Id);
+        if (partition is null || partition.Isr.Length != partition.Replicas.Length)
+        {
+            return false;
+        }
+
+        return partition.Isr.All(id => id == _host.BrokerId || IsFollowerAtLogEnd(replica, id));
+    }
+
+    private bool IsFollowerAtLogEnd(Replica replica, int followerId) =>
+        replica.FollowerEnd(followerId) == replica.Log.LogEndOffset && !_host.Followers.IsSilent(followerId);
 
     private void OnSilenceCheckDue()
     {
@@ -154,18 +164,24 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Searches the metadata, which is far cheaper than visiting the replicas: a broker that follows nothing here stays silent.</summary>
+    /// <remarks>
+    /// Searches the metadata, which is far cheaper than visiting the replicas. This can run at every check, because a
+    /// broker that follows no partition of this broker stays silent.
+    /// </remarks>
     private IEnumerable<Replica> LeadersWithSilentFollower()
     {
         var image = _host.Metadata.Current;
-        int[] silent = [.. image.Brokers.Keys.Where(_host.Followers.IsSilent)];
+        int[] silentBrokers = [.. image.Brokers.Keys.Where(_host.Followers.IsSilent)];
         foreach (var topic in image.TopicsById.Values)
         {
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
-                if (partition.Leader != _host.BrokerId || !partition.Isr.AsSpan().ContainsAny(silent)) continue;
-                if (_host.Directory.Find(topic.Id, index) is { } replica) yield return replica;
+                var isAffected = partition.Leader == _host.BrokerId && partition.Isr.AsSpan().ContainsAny(silentBrokers);
+                if (isAffected && _host.Directory.Find(topic.Id, index) is { } replica)
+                {
+                    yield return replica;
+                }
             }
         }
     }

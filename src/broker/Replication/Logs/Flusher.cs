@@ -22,7 +22,10 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
     public Task FlushRecordsAsync(Log log) => _records.Enqueue(log);
 
     /// <summary>Queues <see cref="Log.Flush"/>.</summary>
-    /// <returns>Completes when the log is flushed, has failed or is closed; never if the node stops first. It outlasts a shortage.</returns>
+    /// <returns>
+    /// Completes when the log is flushed, has failed or is closed; never if the node stops first. A flush that fails
+    /// because of a resource shortage is retried.
+    /// </returns>
     public Task FlushAsync(Log log) => _everything.Enqueue(log);
 
     /// <summary>Finishes what is queued.</summary>
@@ -58,10 +61,10 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
         {
             while (true)
             {
-                Task? own = null;
+                Task? thisFlush = null;
                 try
                 {
-                    await threads.RunAsync(() => DequeueAndFlush(log, out own)).ConfigureAwait(false);
+                    await threads.RunAsync(() => DequeueAndFlush(log, out thisFlush)).ConfigureAwait(false);
                     return;
                 }
                 catch (LogIOException e) when (e.IsShortage() && log.Failure is null)
@@ -74,10 +77,10 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
                     return;
                 }
 
-                var next = Requeue(log, own!);
-                if (next != own)
+                var nextFlush = Requeue(log, thisFlush!);
+                if (nextFlush != thisFlush)
                 {
-                    await next.ConfigureAwait(false);
+                    await nextFlush.ConfigureAwait(false);
                     return;
                 }
 

@@ -10,32 +10,36 @@ namespace Milena.Replication;
 /// </summary>
 internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories directories, ILogger logger)
 {
+    private const int MaxDamagedTopicIdCharacters = 4;
+
     /// <summary>Opens every log of every directory, several at a time.</summary>
     /// <param name="threads">Threads per directory (<c>num.recovery.threads.per.data.dir</c>).</param>
     /// <returns>The replicas that belong here and have no log, each with the end offset that its log is known to have had, or 0.</returns>
     public Dictionary<ReplicaId, long> Load(int threads)
     {
-        Parallel.ForEach(directories.All, directory =>
-        {
-            try
-            {
-                var report = directory.LoadLogs(metadata.SettingsOf, threads);
-                foreach (var folder in report.StrayFolders)
-                {
-                    ReplicationEvents.StrayKept(logger, folder);
-                }
-
-                MarkStrays(directory);
-                DeleteStrayCopies(directory);
-            }
-            catch (LogIOException e) when (!PostponesStart(e))
-            {
-                // The other directories serve what they hold. A directory that is loaded in part must not be used.
-                directories.DiskFailed(directory.FullPath, e);
-            }
-        });
+        Parallel.ForEach(directories.All, directory => LoadDirectory(directory, threads));
         SettleDuplicates();
         return FindMissing();
+    }
+
+    private void LoadDirectory(LogDirectory directory, int threads)
+    {
+        try
+        {
+            var report = directory.LoadLogs(metadata.SettingsOf, threads);
+            foreach (var folder in report.StrayFolders)
+            {
+                ReplicationEvents.StrayKept(logger, folder);
+            }
+
+            MarkStrays(directory);
+            DeleteStrayCopies(directory);
+        }
+        catch (LogIOException e) when (!PostponesStart(e))
+        {
+            // The other directories serve what they hold. A directory that is loaded in part must not be used.
+            directories.DiskFailed(directory.FullPath, e);
+        }
     }
 
     /// <summary>A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.</summary>
@@ -59,15 +63,15 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                     continue;
                 }
 
-                var home = directories.All.FirstOrDefault(directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
-                if (home is not null)
+                var formerDirectory = directories.All.FirstOrDefault(directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
+                if (formerDirectory is not null)
                 {
-                    ReplicationEvents.FolderMissing(logger, partition, home.MissingLogs[partition]);
+                    ReplicationEvents.FolderMissing(logger, partition, formerDirectory.MissingLogs[partition]);
                 }
 
                 // After a crash, the checkpoint may be that of a topic with the same name that was deleted seconds before. A false alert does less
                 // harm than an empty log that leads.
-                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), home?.MissingLogs[partition] ?? 0);
+                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), formerDirectory?.MissingLogs[partition] ?? 0);
             }
         }
 
@@ -77,8 +81,13 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     /// <summary>Topic ids are random, so an id that differs from the topic's in a few characters is that id, damaged.</summary>
     private void RepairTopicId(Log log)
     {
-        if (log.TopicId is { } stored && metadata.Current.FindTopic(log.TopicPartition.Topic) is { } topic
-            && Uuid.ToText(stored).Zip(Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) is > 0 and <= 4)
+        if (log.TopicId is not { } storedId || metadata.Current.FindTopic(log.TopicPartition.Topic) is not { } topic)
+        {
+            return;
+        }
+
+        var differingCharacters = Uuid.ToText(storedId).Zip(Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second);
+        if (differingCharacters is > 0 and <= MaxDamagedTopicIdCharacters)
         {
             log.WriteTopicId(topic.Id);
             ReplicationEvents.TopicIdRepaired(logger, log.Folder);
@@ -91,7 +100,13 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         foreach (var (partition, log) in directory.Logs)
         {
             RepairTopicId(log);
-            if (!IsPlacedHere(partition, log.TopicId) && directory.MarkStray(partition) is { } folder)
+            if (IsPlacedHere(partition, log.TopicId))
+            {
+                continue;
+            }
+
+            var folder = directory.MarkStray(partition);
+            if (folder is not null)
             {
                 ReplicationEvents.StraySetAside(logger, partition, folder);
             }
@@ -111,19 +126,30 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <param name="topicId">The topic id recorded in the log's folder; null if it has none.</param>
-    private bool IsPlacedHere(TopicPartition partition, Guid? topicId) =>
-        metadata.Current.FindTopic(partition.Topic) is { } topic
-        && topic.Find(partition.Partition) is { } registration
-        && registration.Replicas.Contains(metadata.BrokerId)
-        && (topicId is null || topicId == topic.Id);
+    private bool IsPlacedHere(TopicPartition partition, Guid? topicId)
+    {
+        var topic = metadata.Current.FindTopic(partition.Topic);
+        if (topic?.Find(partition.Partition) is not { } registration)
+        {
+            return false;
+        }
+
+        var isSameTopic = topicId is null || topicId == topic.Id;
+        return isSameTopic && registration.Replicas.Contains(metadata.BrokerId);
+    }
+
+    private Guid GetAssignedDirectory(TopicPartition partition)
+    {
+        var registration = metadata.Current.FindTopic(partition.Topic)?.Find(partition.Partition);
+        return registration?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
+    }
 
     private void SettleDuplicates()
     {
         try
         {
             directories.SettleDuplicates(
-                partition => metadata.Current.FindTopic(partition.Topic)?.Find(partition.Partition)?.DirectoryOf(metadata.BrokerId)
-                    ?? DirectoryIds.Unassigned,
+                GetAssignedDirectory,
                 (partition, folder) => ReplicationEvents.DuplicateSetAside(logger, partition, folder));
         }
         catch (LogIOException e) when (!e.IsShortage())

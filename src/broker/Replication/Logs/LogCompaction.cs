@@ -55,20 +55,20 @@ public sealed class LogCompaction : IDisposable
     /// </remarks>
     internal static CleanerSettings SettingsOf(Func<string, string> valueOf)
     {
-        long Number(string name) => long.Parse(valueOf(name), CultureInfo.InvariantCulture);
-        double Fraction(string name) => double.Parse(valueOf(name), CultureInfo.InvariantCulture);
-        var threads = (int)Math.Min(Number("log.cleaner.threads"), MaxThreads);
-        var loadFactor = Fraction("log.cleaner.io.buffer.load.factor");
+        long GetLong(string name) => long.Parse(valueOf(name), CultureInfo.InvariantCulture);
+        double GetDouble(string name) => double.Parse(valueOf(name), CultureInfo.InvariantCulture);
+        var threads = (int)Math.Min(GetLong("log.cleaner.threads"), MaxThreads);
+        var loadFactor = GetDouble("log.cleaner.io.buffer.load.factor");
         return new CleanerSettings
         {
             Enable = bool.Parse(valueOf("log.cleaner.enable")),
             Threads = threads,
-            DedupeBufferSize = Math.Max(Number("log.cleaner.dedupe.buffer.size"), Math.Max(1, threads) * MinDedupeBytesPerThread),
+            DedupeBufferSize = Math.Max(GetLong("log.cleaner.dedupe.buffer.size"), Math.Max(1, threads) * MinDedupeBytesPerThread),
             IoBufferLoadFactor = loadFactor >= MinLoadFactor ? Math.Min(loadFactor, 1) : MinLoadFactor,
-            IoBufferSize = (int)Math.Max(Number("log.cleaner.io.buffer.size"), MinIoBufferBytes),
-            IoMaxBytesPerSecond = Fraction("log.cleaner.io.max.bytes.per.second"),
+            IoBufferSize = (int)Math.Max(GetLong("log.cleaner.io.buffer.size"), MinIoBufferBytes),
+            IoMaxBytesPerSecond = GetDouble("log.cleaner.io.max.bytes.per.second"),
             // .NET waits accept at most int.MaxValue milliseconds.
-            Backoff = TimeSpan.FromMilliseconds(Math.Min(Number("log.cleaner.backoff.ms"), int.MaxValue)),
+            Backoff = TimeSpan.FromMilliseconds(Math.Min(GetLong("log.cleaner.backoff.ms"), int.MaxValue)),
         };
     }
 

@@ -13,7 +13,7 @@ namespace Milena.Replication;
 /// <summary>Resolves a topic's settings, with broker settings and defaults, into the settings of its logs and replicas.</summary>
 public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver configs)
 {
-    /// <summary>Each partition of a topic asks several times while it starts.</summary>
+    /// <summary>A cache for each image, because each partition reads its topic's settings several times at its start.</summary>
     private readonly ConditionalWeakTable<MetadataImage, ConcurrentDictionary<string, LogSettings>> _resolved = [];
 
     public LogSettings Of(string topic)
@@ -24,53 +24,67 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
 
     private LogSettings Resolve(string topic, MetadataImage image)
     {
-        string Text(string name) =>
-            configs.TopicValue(image, topic, name) ?? throw new InvalidOperationException($"The setting {name} has no value.");
-        long Number(string name) => long.Parse(Text(name), CultureInfo.InvariantCulture);
-        var codec = CodecOf(Text("compression.type"));
-        var policies = PoliciesOf(Text("cleanup.policy"));
-        var isTiered = bool.Parse(Text("remote.storage.enable"));
+        var codec = CodecOf(GetString("compression.type"));
+        var policies = PoliciesOf(GetString("cleanup.policy"));
+        var isTiered = bool.Parse(GetString("remote.storage.enable"));
         // A tiered log is never compacted, regardless of the broker's default. Its local segments are deleted even if its records are kept for ever.
-        var keepsAll = isTiered && !policies.HasFlag(CleanupPolicies.Delete);
+        var keepsRecordsForever = isTiered && !policies.HasFlag(CleanupPolicies.Delete);
+        var effectivePolicies = isTiered ? CleanupPolicies.Delete : policies;
         return new LogSettings
         {
-            SegmentBytes = (int)Number("segment.bytes"),
-            SegmentMs = Number("segment.ms"),
-            SegmentJitterMs = Number("segment.jitter.ms"),
-            SegmentIndexBytes = (int)Number("segment.index.bytes"),
-            IndexIntervalBytes = (int)Number("index.interval.bytes"),
-            Preallocate = bool.Parse(Text("preallocate")),
-            FileDeleteDelayMs = Number("file.delete.delay.ms"),
-            RetentionMs = keepsAll ? LogSettings.Unlimited : Number("retention.ms"),
-            RetentionBytes = keepsAll ? LogSettings.Unlimited : Number("retention.bytes"),
+            SegmentBytes = (int)GetLong("segment.bytes"),
+            SegmentMs = GetLong("segment.ms"),
+            SegmentJitterMs = GetLong("segment.jitter.ms"),
+            SegmentIndexBytes = (int)GetLong("segment.index.bytes"),
+            IndexIntervalBytes = (int)GetLong("index.interval.bytes"),
+            Preallocate = bool.Parse(GetString("preallocate")),
+            FileDeleteDelayMs = GetLong("file.delete.delay.ms"),
+            RetentionMs = GetRetentionLimit("retention.ms"),
+            RetentionBytes = GetRetentionLimit("retention.bytes"),
             RemoteStorageEnable = isTiered,
-            RemoteLogCopyDisable = bool.Parse(Text("remote.log.copy.disable")),
-            LocalRetentionMs = Number("local.retention.ms"),
-            LocalRetentionBytes = Number("local.retention.bytes"),
-            FlushMessages = Number("flush.messages"),
-            FlushMs = Number("flush.ms"),
-            CleanupPolicy = isTiered ? CleanupPolicies.Delete : policies,
-            MinCleanableDirtyRatio = double.Parse(Text("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
-            MinCompactionLagMs = Number("min.compaction.lag.ms"),
-            MaxCompactionLagMs = Number("max.compaction.lag.ms"),
-            DeleteRetentionMs = Number("delete.retention.ms"),
-            MessageTimestampType = Text("message.timestamp.type") == "LogAppendTime" ? TimestampType.LogAppendTime : TimestampType.CreateTime,
-            MessageTimestampBeforeMaxMs = Number("message.timestamp.before.max.ms"),
-            MessageTimestampAfterMaxMs = Number("message.timestamp.after.max.ms"),
-            MaxMessageBytes = (int)Number("max.message.bytes"),
+            RemoteLogCopyDisable = bool.Parse(GetString("remote.log.copy.disable")),
+            LocalRetentionMs = GetLong("local.retention.ms"),
+            LocalRetentionBytes = GetLong("local.retention.bytes"),
+            FlushMessages = GetLong("flush.messages"),
+            FlushMs = GetLong("flush.ms"),
+            CleanupPolicy = effectivePolicies,
+            MinCleanableDirtyRatio = double.Parse(GetString("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
+            MinCompactionLagMs = GetLong("min.compaction.lag.ms"),
+            MaxCompactionLagMs = GetLong("max.compaction.lag.ms"),
+            DeleteRetentionMs = GetLong("delete.retention.ms"),
+            MessageTimestampType = ParseTimestampType(GetString("message.timestamp.type")),
+            MessageTimestampBeforeMaxMs = GetLong("message.timestamp.before.max.ms"),
+            MessageTimestampAfterMaxMs = GetLong("message.timestamp.after.max.ms"),
+            MaxMessageBytes = (int)GetLong("max.message.bytes"),
             CompressionType = codec,
-            CompressionLevel = codec is CompressionCodec.Gzip or CompressionCodec.Lz4 or CompressionCodec.Zstd
-                ? (int)Number($"compression.{codec.ToString()!.ToLowerInvariant()}.level")
-                : null,
-            KeyIndex = bool.Parse(Text(KeyIndexes.Setting)),
-            KeyConditionalOnly = bool.Parse(Text(KeyIndexes.ConditionalOnlySetting)),
+            CompressionLevel = GetCompressionLevel(),
+            KeyIndex = bool.Parse(GetString(KeyIndexes.Setting)),
+            KeyConditionalOnly = bool.Parse(GetString(KeyIndexes.ConditionalOnlySetting)),
             ProducerIdExpirationMs = long.Parse(configs.BrokerValue(image, "producer.id.expiration.ms") ?? "86400000", CultureInfo.InvariantCulture),
             MayShareProducerIds = MirrorIdentities.SlotOf(image) is not null,
+        };
+
+        string GetString(string name) =>
+            configs.TopicValue(image, topic, name) ?? throw new InvalidOperationException($"The setting {name} has no value.");
+
+        long GetLong(string name) => long.Parse(GetString(name), CultureInfo.InvariantCulture);
+
+        long GetRetentionLimit(string name) => keepsRecordsForever ? LogSettings.Unlimited : GetLong(name);
+
+        int? GetCompressionLevel() => codec switch
+        {
+            CompressionCodec.Gzip => (int)GetLong("compression.gzip.level"),
+            CompressionCodec.Lz4 => (int)GetLong("compression.lz4.level"),
+            CompressionCodec.Zstd => (int)GetLong("compression.zstd.level"),
+            _ => null,
         };
     }
 
     public int MinInSyncReplicas(MetadataImage image, string topic) =>
         int.Parse(configs.TopicValue(image, topic, "min.insync.replicas") ?? "1", CultureInfo.InvariantCulture);
+
+    private static TimestampType ParseTimestampType(string text) =>
+        text == "LogAppendTime" ? TimestampType.LogAppendTime : TimestampType.CreateTime;
 
     /// <summary>Null keeps the producer's codec.</summary>
     private static CompressionCodec? CodecOf(string compressionType) => compressionType switch

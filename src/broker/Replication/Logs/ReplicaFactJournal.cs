@@ -34,8 +34,9 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         foreach (var fact in FactsOf(HeadOf(persistenceId)))
         {
             sequenceNr++;
-            if (sequenceNr >= fromSequenceNr && sequenceNr <= toSequenceNr && replayed++ < max)
+            if (sequenceNr >= fromSequenceNr && sequenceNr <= toSequenceNr && replayed < max)
             {
+                replayed++;
                 recoveryCallback(new Persistent(fact, sequenceNr, persistenceId));
             }
         }
@@ -61,14 +62,14 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     internal static ReplicaHistory HeadOf(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
 
     /// <summary>The facts that a replica's files hold. The log start comes first, so that applying it does not cut the epochs.</summary>
-    private static IEnumerable<ReplicaFact> FactsOf(ReplicaHistory head)
+    private static IEnumerable<ReplicaFact> FactsOf(ReplicaHistory history)
     {
-        if (head.LogStartOffset > 0)
+        if (history.LogStartOffset > 0)
         {
-            yield return new ReplicaFact.LogStartMoved(head.LogStartOffset);
+            yield return new ReplicaFact.LogStartMoved(history.LogStartOffset);
         }
 
-        foreach (var start in head.Epochs.Starts)
+        foreach (var start in history.Epochs.Starts)
         {
             yield return new ReplicaFact.EpochStarted(start.Epoch, start.StartOffset);
         }

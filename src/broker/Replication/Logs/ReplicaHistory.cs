@@ -11,7 +11,8 @@ public readonly record struct ReplicaHistory(EpochHistory Epochs, long LogStartO
     public ReplicaHistory Apply(ReplicaFact fact) => fact switch
     {
         ReplicaFact.EpochStarted started => this with { Epochs = Epochs.Begin(started.Epoch, started.StartOffset) },
-        ReplicaFact.LogStartMoved { IsDone: false, Offset: var offset } when offset > LogStartOffset => new(Epochs.TruncateFromStart(offset), offset),
+        ReplicaFact.LogStartMoved { IsDone: false } moved when moved.Offset > LogStartOffset =>
+            new(Epochs.TruncateFromStart(moved.Offset), moved.Offset),
         _ => this,
     };
 }

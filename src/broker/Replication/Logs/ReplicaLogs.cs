@@ -22,7 +22,7 @@ public sealed class ReplicaLogs(
     /// </summary>
     private readonly WorkThread _truncating = new("milena.truncate");
 
-    /// <summary>As <see cref="LoadedLogs.Load"/> returns them, until their new logs are created.</summary>
+    /// <summary>The expected end offsets of the logs that were missing at the start, until new logs replace them.</summary>
     private ConcurrentDictionary<ReplicaId, long> _missing = new();
 
     /// <summary>
@@ -32,12 +32,22 @@ public sealed class ReplicaLogs(
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
 
     /// <inheritdoc cref="LoadedLogs.Load" path="/summary"/>
-    internal void Load(int threads) => _missing = new(new LoadedLogs(metadata, directories, logger).Load(threads));
+    internal void Load(int threads)
+    {
+        var missingLogs = new LoadedLogs(metadata, directories, logger).Load(threads);
+        _missing = new(missingLogs);
+    }
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
-    public Log? Find(ReplicaId id) => metadata.Current.FindTopic(id.TopicId) is { } topic
-        ? directories.Find(new TopicPartition(topic.Name, id.Partition), id.TopicId)
-        : null;
+    public Log? Find(ReplicaId id)
+    {
+        if (metadata.Current.FindTopic(id.TopicId) is not { } topic)
+        {
+            return null;
+        }
+
+        return directories.Find(new TopicPartition(topic.Name, id.Partition), id.TopicId);
+    }
 
     /// <summary>
     /// Returns the log of a replica, and creates it if it is missing, which blocks on the disk. Only the replica's actor may write it.
@@ -48,10 +58,10 @@ public sealed class ReplicaLogs(
     {
         var image = metadata.Current;
         var topic = image.FindTopic(id.TopicId) ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
-        var wanted = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
+        var assignedDirectory = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
         var partition = new TopicPartition(topic.Name, id.Partition);
         var log = directories.Find(partition, id.TopicId)
-            ?? directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), wanted, Avoided(image));
+            ?? directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, Avoided(image));
         if (_missing.TryRemove(id, out var expectedEndOffset))
         {
             log.MarkIncomplete(expectedEndOffset);
@@ -61,9 +71,15 @@ public sealed class ReplicaLogs(
     }
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>
-    private HashSet<string> Avoided(MetadataImage image) => directories.All.Length == 1
-        ? NoPaths
-        : [.. cordons.PathsIn(image), .. space.Shortages.Select(shortage => shortage.Directory)];
+    private HashSet<string> Avoided(MetadataImage image)
+    {
+        if (directories.All.Length == 1)
+        {
+            return NoPaths;
+        }
+
+        return [.. cordons.PathsIn(image), .. space.Shortages.Select(shortage => shortage.Directory)];
+    }
 
     /// <summary>
     /// Creates or reopens a replica's log before its actor starts. Both block on the disk, which must not happen on the threads that actors share.

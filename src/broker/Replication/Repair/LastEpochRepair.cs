@@ -3,10 +3,11 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Deals with a raised leader epoch in the last batch of a log, before a replica takes over as leader.</summary>
+/// <summary>Repairs a last batch whose leader epoch was raised by corruption, before a replica takes over as leader.</summary>
 /// <remarks>
-/// A batch's checksum does not cover its epoch. If the list of epochs is lost too, nothing confirms the epoch of the last batch. A raised one makes
-/// a log look like the most advanced, and followers reject an epoch that has not begun.
+/// A batch's checksum does not cover its epoch. If the list of epochs is lost too, nothing confirms the epoch of the
+/// last batch. An epoch that is too high makes a log look like the most advanced, and followers reject an epoch that
+/// has not begun.
 /// </remarks>
 /// <param name="readPeer">Reads a broker's replica from an offset on; null if that fails.</param>
 /// <param name="change">Has the replica's actor change the log; false if it did not.</param>
@@ -18,54 +19,52 @@ internal sealed class LastEpochRepair(
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> CorrectOwnAsync(List<PeerLog> peers, bool givesUp)
     {
-        if (log.LeaderEpochs.Starts is not [.., var last] || (last.Epoch <= leaderEpoch && !log.HasRebuiltEpochs)
-            || peers.Exists(peer => peer.Epochs.Contains(last))
-            || await repairs.OnDiskAsync(() => Read(last.StartOffset).Batch).ConfigureAwait(false) is not { } batch
-            || RecordBatchHeader.TryRead(batch, out var own) != ErrorCode.None || own.NextOffset != log.LogEndOffset)
+        if (log.LeaderEpochs.Starts is not [.., var lastEpoch] || IsEpochTrusted(lastEpoch, peers))
         {
             return true;
         }
 
-        var confirmed = new List<int>();
-        var holders = peers.Where(peer => peer.StartOffset <= own.BaseOffset && peer.EndOffset >= own.NextOffset);
-        foreach (var peer in holders.Where(peer => peer.CommonEndOffset(log) >= own.BaseOffset))
+        var batch = await repairs.OnDiskAsync(() => Read(lastEpoch.StartOffset).Batch).ConfigureAwait(false);
+        if (batch is null || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
         {
-            var read = await readPeer(peer.BrokerId, own.BaseOffset).ConfigureAwait(false);
-            if (read is null && !givesUp)
-            {
-                return false;
-            }
-
-            if (read is not null && RecordBatchHeader.TryRead(read.Batches.Span, out var other) == ErrorCode.None
-                && (other.BaseOffset, other.Crc) == (own.BaseOffset, own.Crc) && other.LeaderEpoch <= leaderEpoch)
-            {
-                confirmed.Add(other.LeaderEpoch);
-            }
+            return true;
         }
 
-        var epoch = confirmed.DefaultIfEmpty(leaderEpoch).Max();
-        if (epoch >= own.LeaderEpoch || log.LeaderEpochs.Starts.SkipLast(1).Any(start => start.Epoch > epoch))
+        var isLastBatch = header.NextOffset == log.LogEndOffset;
+        if (!isLastBatch)
+        {
+            return true;
+        }
+
+        var confirmedEpochs = await ReadPeerEpochsAsync(header, peers, givesUp).ConfigureAwait(false);
+        if (confirmedEpochs is null)
+        {
+            return false;
+        }
+
+        var epoch = confirmedEpochs.DefaultIfEmpty(leaderEpoch).Max();
+        if (epoch >= header.LeaderEpoch || log.LeaderEpochs.Starts.SkipLast(1).Any(start => start.Epoch > epoch))
         {
             return true;
         }
 
         // A truncation also removes damage right before the batch. Appending the batch again would leave a gap that looks like compaction.
-        var followsDamage = await repairs.OnDiskAsync(() => Read(own.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
-        if (followsDamage && confirmed.Count == 0)
+        var followsDamage = await repairs.OnDiskAsync(() => Read(header.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
+        if (followsDamage && confirmedEpochs.Count == 0)
         {
             // Only another replica's copy can replace the batch, so wait for those that are starting.
             return givesUp;
         }
 
         RecordBatchHeader.SetLeaderEpoch(batch, epoch);
-        return await change(changed =>
+        return await change(writableLog =>
         {
             // Until the batch is back, also after a crash, the log must know that it lacks it.
-            changed.MarkIncomplete(Math.Max(changed.ExpectedEndOffset, changed.LogEndOffset));
-            changed.TruncateTo(own.BaseOffset);
+            writableLog.MarkIncomplete(Math.Max(writableLog.ExpectedEndOffset, writableLog.LogEndOffset));
+            writableLog.TruncateTo(header.BaseOffset);
             if (!followsDamage)
             {
-                Append(changed, batch);
+                Append(writableLog, batch);
             }
         }).ConfigureAwait(false);
     }
@@ -75,33 +74,83 @@ internal sealed class LastEpochRepair(
     public async Task<bool> CopyRaisedAsync(List<PeerLog> peers)
     {
         var end = log.LogEndOffset;
-        if (peers.Find(peer => peer.EndOffset > end && peer.UpToEpoch(leaderEpoch) is var sound && sound.EndOffset == end
-            && sound.CommonEndOffset(log) >= end) is not { } source)
+        var source = peers.Find(peer => ContinuesWithRaisedEpoch(peer, end));
+        if (source is null)
         {
             return true;
         }
 
-        if (await readPeer(source.BrokerId, end).ConfigureAwait(false) is not { } read)
+        if (await readPeer(source.BrokerId, end).ConfigureAwait(false) is not { } peerLog)
         {
             return false;
         }
 
-        if (RecordBatchHeader.TryRead(read.Batches.Span, out var header) != ErrorCode.None || header.SizeInBytes > read.Batches.Length
-            || header.BaseOffset != end || log.LeaderEpochs.Latest > leaderEpoch)
+        var hasWholeBatch = RecordBatchHeader.TryRead(peerLog.Batches.Span, out var header) == ErrorCode.None
+            && header.SizeInBytes <= peerLog.Batches.Length;
+        if (!hasWholeBatch || header.BaseOffset != end || log.LeaderEpochs.Latest > leaderEpoch)
         {
             return true;
         }
 
-        var batch = read.Batches[..header.SizeInBytes].ToArray();
+        var batch = peerLog.Batches[..header.SizeInBytes].ToArray();
         RecordBatchHeader.SetLeaderEpoch(batch, leaderEpoch);
-        return await change(changed => Append(changed, batch)).ConfigureAwait(false);
+        return await change(writableLog => Append(writableLog, batch)).ConfigureAwait(false);
+    }
+
+    private bool IsEpochTrusted(EpochStart start, List<PeerLog> peers)
+    {
+        var isSuspect = start.Epoch > leaderEpoch || log.HasRebuiltEpochs;
+        return !isSuspect || peers.Exists(peer => peer.Epochs.Contains(start));
+    }
+
+    /// <returns>The possible epochs that other replicas have for a batch; null if the takeover has to try again.</returns>
+    private async Task<List<int>?> ReadPeerEpochsAsync(RecordBatchHeader header, List<PeerLog> peers, bool givesUp)
+    {
+        var epochs = new List<int>();
+        var holders = peers
+            .Where(peer => peer.StartOffset <= header.BaseOffset && peer.EndOffset >= header.NextOffset)
+            .Where(peer => peer.CommonEndOffset(log) >= header.BaseOffset);
+        foreach (var peer in holders)
+        {
+            var peerLog = await readPeer(peer.BrokerId, header.BaseOffset).ConfigureAwait(false);
+            if (peerLog is null && !givesUp)
+            {
+                return null;
+            }
+
+            if (peerLog is null || RecordBatchHeader.TryRead(peerLog.Batches.Span, out var peerHeader) != ErrorCode.None)
+            {
+                continue;
+            }
+
+            var isSameBatch = peerHeader.BaseOffset == header.BaseOffset && peerHeader.Crc == header.Crc;
+            if (isSameBatch && peerHeader.LeaderEpoch <= leaderEpoch)
+            {
+                epochs.Add(peerHeader.LeaderEpoch);
+            }
+        }
+
+        return epochs;
+    }
+
+    /// <summary>Whether a peer has this log up to its end, followed by a batch of an epoch that has not begun.</summary>
+    private bool ContinuesWithRaisedEpoch(PeerLog peer, long end)
+    {
+        if (peer.EndOffset <= end)
+        {
+            return false;
+        }
+
+        var validPart = peer.UpToEpoch(leaderEpoch);
+        return validPart.EndOffset == end && validPart.CommonEndOffset(log) >= end;
     }
 
     private static void Append(Log log, byte[] batch)
     {
-        if (log.AppendAsFollower(batch) is { Error: not ErrorCode.None } rejected)
+        var result = log.AppendAsFollower(batch);
+        if (result.Error != ErrorCode.None)
         {
-            throw new InvalidOperationException(rejected.Message);
+            throw new InvalidOperationException(result.Message);
         }
     }
 

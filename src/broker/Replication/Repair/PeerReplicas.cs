@@ -38,7 +38,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
     /// <summary>How many requests without records share a round trip. After a crash of all nodes, each partition sends one.</summary>
     private const int MaxPipelined = 200;
 
-    /// <summary>For so long a broker's failure stands for all partitions, which would otherwise each wait for their own timeout.</summary>
+    /// <summary>How long a broker's failure is cached for all partitions, so that not each waits for a timeout.</summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<int, Link> _links = new();
@@ -61,22 +61,29 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         int index;
         lock (link.Gate)
         {
-            if (offset < 0 && link.Open is { Requests.Count: < MaxPipelined } open)
+            var canBePipelined = offset < 0;
+            if (canBePipelined && link.Open is { Requests.Count: < MaxPipelined } openBatch)
             {
-                batch = open;
+                batch = openBatch;
             }
             else
             {
                 List<ReadReplicaRequest> requests = [];
-                batch = new Batch(requests, Task.Run(() => SendInTurnAsync(brokerId, link, requests, cancellationToken), CancellationToken.None));
-                if (offset < 0) link.Open = batch;
+                // The sender takes this lock before it reads the list, so it sees the request that is added below.
+                var sending = Task.Run(() => SendInTurnAsync(brokerId, link, requests, cancellationToken), CancellationToken.None);
+                batch = new Batch(requests, sending);
+                if (canBePipelined)
+                {
+                    link.Open = batch;
+                }
             }
 
             index = batch.Requests.Count;
             batch.Requests.Add(request);
         }
 
-        return (await batch.Responses.ConfigureAwait(false))[index];
+        var responses = await batch.Responses.ConfigureAwait(false);
+        return responses[index];
     }
 
     private async Task<PeerResponse[]> SendInTurnAsync(
@@ -91,13 +98,17 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
                 if (link.Open?.Requests == requests) link.Open = null;
             }
 
-            return link.Failure is { } failure && time.GetElapsedTime(failure.At) < FailureLifetime
-                ? [.. requests.Select(_ => failure.Response)]
-                : await SendAsync(brokerId, link, requests, cancellationToken).ConfigureAwait(false);
+            if (link.Failure is { } failure && time.GetElapsedTime(failure.At) < FailureLifetime)
+            {
+                return [.. requests.Select(_ => failure.Response)];
+            }
+
+            return await SendAsync(brokerId, link, requests, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            if (Interlocked.Decrement(ref link.Users) == 0 || cancellationToken.IsCancellationRequested)
+            var remainingUsers = Interlocked.Decrement(ref link.Users);
+            if (remainingUsers == 0 || cancellationToken.IsCancellationRequested)
             {
                 await link.CloseAsync().ConfigureAwait(false);
             }
@@ -122,16 +133,36 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {
-            // A fenced broker that accepts the connection and does not respond is starting.
-            // An unfenced one may accept none, because clients have filled its backlog meanwhile.
-            // A connection takes seconds to fail, in which the broker may have registered or been unfenced.
-            var hasReturned = metadata.BrokerOf(brokerId) is { } current && (!current.Fenced || current.Epoch != broker.Epoch);
-            var isAbsent = e is InvalidDataException || (e is IOException && broker.Fenced && !hasReturned);
-            var failed = new PeerResponse(null, isAbsent, IsStarting: !isAbsent);
-            link.Failure = (time.GetTimestamp(), failed);
+            var isAbsent = IsBrokerAbsent(broker, e);
+            var failureResponse = new PeerResponse(null, isAbsent, IsStarting: !isAbsent);
+            link.Failure = (time.GetTimestamp(), failureResponse);
             await link.CloseAsync().ConfigureAwait(false);
-            return [.. requests.Select(_ => failed)];
+            return [.. requests.Select(_ => failureResponse)];
         }
+    }
+
+    /// <param name="broker">The broker's registration before the request was sent.</param>
+    private bool IsBrokerAbsent(BrokerRegistration broker, Exception error)
+    {
+        if (error is InvalidDataException)
+        {
+            return true;
+        }
+
+        // A fenced broker that accepts the connection and does not respond is starting.
+        // An unfenced broker may accept no connection, because clients have filled its backlog meanwhile.
+        if (error is not IOException || !broker.Fenced)
+        {
+            return false;
+        }
+
+        // A connection takes seconds to fail, in which the broker may have registered or been unfenced.
+        if (metadata.BrokerOf(broker.Id) is not { } current)
+        {
+            return true;
+        }
+
+        return current.Fenced && current.Epoch == broker.Epoch;
     }
 
     private PeerResponse ResponseOf(BrokerRegistration broker, ReadReplicaRequest request, ReadReplicaResponse response)
@@ -145,15 +176,16 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
             return new PeerResponse(null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
         }
 
-        // The bytes belong to the connection, which the next request uses.
-        return new PeerResponse(new PeerLog(
-            broker.Id, response.LogStartOffset, response.LogEndOffset, response.PurgedOffset,
-            response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset)), response.Batches.ToArray()));
+        var epochs = response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset));
+        // Copied, because the next request reuses the connection's buffer.
+        var batches = response.Batches.ToArray();
+        var log = new PeerLog(broker.Id, response.LogStartOffset, response.LogEndOffset, response.PurgedOffset, epochs, batches);
+        return new PeerResponse(log);
     }
 
     private sealed record Batch(List<ReadReplicaRequest> Requests, Task<PeerResponse[]> Responses);
 
-    /// <summary>Only the batch that has the turn uses the connection and the failure.</summary>
+    /// <summary>The connection to one broker and its last failure. Only the holder of <see cref="Turn"/> uses them.</summary>
     private sealed class Link
     {
         public int Users;
