@@ -45,7 +45,12 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         get
         {
             var head = ReplicaFactJournal.HeadOf(Log);
-            return Volatile.Read(ref _history) is { } published && published.JournalHead == head ? published.State : head;
+            if (Volatile.Read(ref _history) is { } published && published.JournalHead == head)
+            {
+                return published.State;
+            }
+
+            return head;
         }
     }
 
@@ -119,21 +124,45 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// <summary>What the leader has copied to tiered storage; null if this broker does not lead, or has not listed the store yet.</summary>
     public TieredPartition? Tier
     {
-        get => Volatile.Read(ref _tier) is { } tier && Leadership is { IsLeader: true } leadership && tier.LeaderEpoch == leadership.Epoch
-            ? tier
-            : null;
+        get
+        {
+            var tier = Volatile.Read(ref _tier);
+            return tier is not null && IsLeaderInEpoch(tier.LeaderEpoch) ? tier : null;
+        }
         internal set => Volatile.Write(ref _tier, value);
     }
 
     /// <summary>The first offset that consumers may read, here or in the tiered storage; -1 where that is not known yet.</summary>
-    public long StartOffset => Log.Settings.RemoteStorageEnable ? Tier?.StartOffset(Log.LogStartOffset) ?? -1 : Log.LogStartOffset;
+    public long StartOffset
+    {
+        get
+        {
+            if (!Log.Settings.RemoteStorageEnable)
+            {
+                return Log.LogStartOffset;
+            }
+
+            return Tier?.StartOffset(Log.LogStartOffset) ?? -1;
+        }
+    }
 
     /// <summary>
     /// Retention may delete local records below this offset. With tiered storage, followers delete only what their leader has deleted.
     /// </summary>
-    internal long DeletableTo => Log.Settings.RemoteStorageEnable
-        ? Math.Min(HighWatermark, Tier is { IsStale: false } tier ? tier.DeletableTo(Log) : 0)
-        : HighWatermark;
+    internal long DeletableTo
+    {
+        get
+        {
+            if (!Log.Settings.RemoteStorageEnable)
+            {
+                return HighWatermark;
+            }
+
+            var highWatermark = HighWatermark;
+            var tierLimit = Tier is { IsStale: false } tier ? tier.DeletableTo(Log) : 0;
+            return Math.Min(highWatermark, tierLimit);
+        }
+    }
 
     /// <summary>Raises the high watermark, and wakes the consumers that wait for records. A lower value is ignored.</summary>
     internal void AdvanceHighWatermark(long highWatermark)
@@ -214,8 +243,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     public Task<bool> WhenDeletedAsync(long offset, int leaderEpoch, Func<int, bool> counts, CancellationToken cancelled) =>
         WhenAsync(() => LowWatermark(counts) >= offset, leaderEpoch, cancelled);
 
-    /// <param name="holds">The condition, checked whenever <see cref="Waiters"/> are woken.</param>
-    internal async Task<bool> WhenAsync(Func<bool> holds, int leaderEpoch, CancellationToken cancelled)
+    /// <param name="condition">The condition, checked whenever <see cref="Waiters"/> are woken.</param>
+    internal async Task<bool> WhenAsync(Func<bool> condition, int leaderEpoch, CancellationToken cancelled)
     {
         var wait = new FetchWait();
         Waiters.Add(wait);
@@ -224,12 +253,12 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
             while (true)
             {
                 wait.Rearm();
-                if (Leadership is not { IsLeader: true } leadership || leadership.Epoch != leaderEpoch)
+                if (!IsLeaderInEpoch(leaderEpoch))
                 {
                     return false;
                 }
 
-                if (holds())
+                if (condition())
                 {
                     return true;
                 }
@@ -249,9 +278,12 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     public ErrorCode CheckReplica(int currentLeaderEpoch)
     {
         var error = CheckLeader(currentLeaderEpoch);
-        return error != ErrorCode.NotLeaderOrFollower ? error
-            : Leadership.Leader == PartitionRegistration.NoLeader ? ErrorCode.NotLeaderOrFollower
-            : ErrorCode.None;
+        if (error == ErrorCode.NotLeaderOrFollower && Leadership.Leader != PartitionRegistration.NoLeader)
+        {
+            return ErrorCode.None;
+        }
+
+        return error;
     }
 
     /// <summary>Whether a request that knows <paramref name="currentLeaderEpoch"/> (-1: none) may be served here (KIP-320).</summary>
@@ -270,6 +302,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
 
         return leadership.IsLeader ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
     }
+
+    private bool IsLeaderInEpoch(int epoch) => Leadership is { IsLeader: true } leadership && leadership.Epoch == epoch;
 
     private sealed record PublishedHistory(ReplicaHistory State, ReplicaHistory JournalHead);
 }

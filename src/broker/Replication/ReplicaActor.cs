@@ -75,8 +75,14 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
     protected override void OnRecover(object message)
     {
-        if (message is ReplicaFact fact) _persistence.Apply(fact);
-        else if (message is RecoveryCompleted) _persistence.OnRecoveryCompleted();
+        if (message is ReplicaFact fact)
+        {
+            _persistence.Apply(fact);
+        }
+        else if (message is RecoveryCompleted)
+        {
+            _persistence.OnRecoveryCompleted();
+        }
     }
 
     /// <remarks>A switch, because Akka would build a table of handlers for each replica. The most frequent messages are first.</remarks>
@@ -152,8 +158,15 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        if (cause.IsShortage()) _host.ShortageWarnings.Report(cause);
-        else _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
+        if (cause.IsShortage())
+        {
+            _host.ShortageWarnings.Report(cause);
+        }
+        else
+        {
+            _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
+        }
+
         if (_role.HasDiskFailed)
         {
             _retention.FailPersistingMove(ErrorCode.KafkaStorageError);
@@ -208,14 +221,11 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         }
 
         var isElected = registration.Leader == _replica.Id.BrokerId;
-
-        if (_replica.Leadership is { Leader: >= 0 and var former, IsLeader: false } && former != registration.Leader && former != _host.BrokerId)
-        {
-            _replica.FormerLeader = new FormerLeader(former, _host.Time.GetTimestamp());
-        }
+        RememberFormerLeader(registration.Leader);
 
         // Only a follower of another broker waits for disk space.
-        _replica.WaitsForDiskSpace &= !isElected && registration.Leader != PartitionRegistration.NoLeader;
+        var followsAnotherBroker = !isElected && registration.Leader != PartitionRegistration.NoLeader;
+        _replica.WaitsForDiskSpace &= followsAnotherBroker;
         if (registration.LeaderEpoch > _role.Epoch) _host.Assignments.WithdrawStepDown(_replica.Id);
         _host.Moves.ReportDirectory(_replica);
         _host.Moves.Resume(_replica);
@@ -231,6 +241,17 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
         _repairs.OnRepairDue();
         _role.NotifyChanged();
+    }
+
+    /// <summary>Notes when another broker was replaced as leader, for the <see cref="LeaderLease"/>.</summary>
+    private void RememberFormerLeader(int newLeader)
+    {
+        var current = _replica.Leadership;
+        var wasLedByAnotherBroker = !current.IsLeader && current.Leader >= 0 && current.Leader != _host.BrokerId;
+        if (wasLedByAnotherBroker && current.Leader != newLeader)
+        {
+            _replica.FormerLeader = new FormerLeader(current.Leader, _host.Time.GetTimestamp());
+        }
     }
 
     /// <param name="assign">The assignment of a pending leader whose wait has ended; null if there is none.</param>
@@ -268,15 +289,22 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         else
         {
             // Persist the epoch's start offset before its first record, because followers truncate their logs by it.
-            _persistence.Persist(new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset), () =>
-            {
-                // The journal may have rejected an earlier background write meanwhile, which took the replica offline.
-                if (_role.IsOffline) return;
-                _leader.Lead(registration, assign.MinInSyncReplicas);
-                _mirror.AbortTransactionsIfForced();
-                _repairs.StepDownIfDamaged();
-            });
+            var epochStarted = new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset);
+            _persistence.Persist(epochStarted, () => BecomeLeader(assign));
         }
+    }
+
+    private void BecomeLeader(Assign assign)
+    {
+        // The journal may have rejected an earlier background write meanwhile, which took the replica offline.
+        if (_role.IsOffline)
+        {
+            return;
+        }
+
+        _leader.Lead(assign.Registration, assign.MinInSyncReplicas);
+        _mirror.AbortTransactionsIfForced();
+        _repairs.StepDownIfDamaged();
     }
 
     /// <summary>

@@ -45,7 +45,11 @@ public sealed class ReplicaDirectory
         // Replicas start in order, so few are left to wait for after the last one.
         foreach (var partition in partitions.Reverse())
         {
-            if (!await _leaderWaiters.WaitAsync(partition, timedOut.Token).ConfigureAwait(false)) return false;
+            var isLeading = await _leaderWaiters.WaitAsync(partition, timedOut.Token).ConfigureAwait(false);
+            if (!isLeading)
+            {
+                return false;
+            }
         }
 
         return true;

@@ -71,9 +71,12 @@ public sealed class ReplicaHost : IDisposable
         KeyIndexes = new KeyIndexMaintenance(time, logger);
         Lease = new LeaderLease(Metadata, Contact, time);
         Keys = new KeyRequests(KeyIndexes, Lease, time);
-        Tiers = tierStore is null
-            ? null
-            : new TierMaintenance(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
+        if (tierStore is not null)
+        {
+            var quotas = new TierQuotas(configs, time);
+            Tiers = new TierMaintenance(Directory, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
+        }
+
         foreach (var (path, error) in directories.Failures)
         {
             ReplicationEvents.DirectoryOffline(logger, path, error);
@@ -188,7 +191,7 @@ public sealed class ReplicaHost : IDisposable
         Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
-            if (BrokerOf(BrokerId)?.IsOnline(Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId)) == true)
+            if (BrokerOf(BrokerId) is { } self && self.IsOnline(Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId)))
             {
                 _ = Assignments.SubmitAsync(id, DirectoryIds.Lost);
             }
@@ -273,8 +276,15 @@ public sealed class ReplicaHost : IDisposable
     /// The cleaner keeps tombstones from this offset on. Otherwise a follower that needs longer than <c>delete.retention.ms</c> to copy a compacted
     /// log would have to start again, for ever.
     /// </summary>
-    private long CopiedOffset(Log log) =>
-        Find(log.TopicPartition)?.SlowestFollowerEnd(sinceMs: NowMs - (long)Settings.MaxLag.TotalMilliseconds) ?? long.MaxValue;
+    private long CopiedOffset(Log log)
+    {
+        if (Find(log.TopicPartition) is not { } replica)
+        {
+            return long.MaxValue;
+        }
+
+        return replica.SlowestFollowerEnd(sinceMs: NowMs - (long)Settings.MaxLag.TotalMilliseconds);
+    }
 
     private void OnDirectoryFailed(string path, Exception error)
     {

@@ -16,13 +16,19 @@ public readonly record struct ReplicaId(Guid TopicId, int Partition, int BrokerI
     public static bool TryParse(string text, out ReplicaId id)
     {
         id = default;
-        var slash = text.IndexOf('/');
-        var at = text.LastIndexOf('@');
-        if (slash < 0
-            || at < slash
-            || !Guid.TryParseExact(text.AsSpan(0, slash), "N", out var topicId)
-            || !int.TryParse(text.AsSpan(slash + 1, at - slash - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-            || !int.TryParse(text.AsSpan(at + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var brokerId))
+        var slashIndex = text.IndexOf('/');
+        var atIndex = text.LastIndexOf('@');
+        if (slashIndex < 0 || atIndex < slashIndex)
+        {
+            return false;
+        }
+
+        var topicText = text.AsSpan(0, slashIndex);
+        var partitionText = text.AsSpan(slashIndex + 1, atIndex - slashIndex - 1);
+        var brokerText = text.AsSpan(atIndex + 1);
+        if (!Guid.TryParseExact(topicText, "N", out var topicId)
+            || !int.TryParse(partitionText, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+            || !int.TryParse(brokerText, NumberStyles.None, CultureInfo.InvariantCulture, out var brokerId))
         {
             return false;
         }

@@ -25,10 +25,16 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     public PartitionRegistration? RegistrationOf(ReplicaId id) => store.Current.FindTopic(id.TopicId)?.Find(id.Partition);
 
     /// <summary>The replica's partition by its topic's name, null where the partition does not exist.</summary>
-    public TopicPartition? PartitionOf(ReplicaId id) =>
-        store.Current.FindTopic(id.TopicId) is { } topic && topic.Find(id.Partition) is not null
-            ? new TopicPartition(topic.Name, id.Partition)
-            : null;
+    public TopicPartition? PartitionOf(ReplicaId id)
+    {
+        var topic = store.Current.FindTopic(id.TopicId);
+        if (topic?.Find(id.Partition) is null)
+        {
+            return null;
+        }
+
+        return new TopicPartition(topic.Name, id.Partition);
+    }
 
     /// <summary>The log settings of a topic, resolved from topic settings, broker settings and defaults.</summary>
     public LogSettings SettingsOf(string topic) => _settings.Of(topic);
@@ -40,9 +46,12 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     public LogSettings ForPartition(LogSettings settings, TopicPartition partition)
     {
         var image = store.Current;
-        return image.FindTopic(partition.Topic) is { } topic
-            ? MirrorRole.Adjust(settings, image.Mirrors, topic.Id, partition.Partition)
-            : settings;
+        if (image.FindTopic(partition.Topic) is not { } topic)
+        {
+            return settings;
+        }
+
+        return MirrorRole.Adjust(settings, image.Mirrors, topic.Id, partition.Partition);
     }
 
     public bool AllowsUncleanElection(string topic) => bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);

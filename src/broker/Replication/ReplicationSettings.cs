@@ -46,27 +46,34 @@ public sealed record ReplicationSettings(
 
     public static ReplicationSettings From(ConfigResolver configs)
     {
-        string? Find(string name) => configs.BrokerValue(MetadataImage.Empty, name);
-        long Number(string name) => long.Parse(Find(name)!, CultureInfo.InvariantCulture);
-        TimeSpan Ms(string name) => TimeSpan.FromMilliseconds(Math.Min(Number(name), int.MaxValue - 1));
-        var listener = Find("inter.broker.listener.name");
+        var listener = FindValue("inter.broker.listener.name");
+        if (string.IsNullOrEmpty(listener))
+        {
+            listener = FindValue("security.inter.broker.protocol")!;
+        }
+
         return new ReplicationSettings(
-            Ms("replica.lag.time.max.ms"),
-            (int)Number("replica.fetch.max.bytes"),
-            (int)Number("replica.fetch.response.max.bytes"),
-            (int)Number("replica.fetch.min.bytes"),
-            Ms("replica.fetch.wait.max.ms"),
-            Ms("replica.fetch.backoff.ms"),
-            Ms("replica.socket.timeout.ms"),
-            string.IsNullOrEmpty(listener) ? Find("security.inter.broker.protocol")! : listener,
-            (int)Number("replication.quota.window.num"),
-            TimeSpan.FromSeconds(Number("replication.quota.window.size.seconds")),
-            Find("num.replica.alter.log.dirs.threads") is null ? null : (int)Number("num.replica.alter.log.dirs.threads"),
-            (int)Number("alter.log.dirs.replication.quota.window.num"),
-            TimeSpan.FromSeconds(Number("alter.log.dirs.replication.quota.window.size.seconds")),
-            Ms("remote.log.manager.task.interval.ms"))
+            GetDuration("replica.lag.time.max.ms"),
+            (int)GetLong("replica.fetch.max.bytes"),
+            (int)GetLong("replica.fetch.response.max.bytes"),
+            (int)GetLong("replica.fetch.min.bytes"),
+            GetDuration("replica.fetch.wait.max.ms"),
+            GetDuration("replica.fetch.backoff.ms"),
+            GetDuration("replica.socket.timeout.ms"),
+            listener,
+            (int)GetLong("replication.quota.window.num"),
+            TimeSpan.FromSeconds(GetLong("replication.quota.window.size.seconds")),
+            GetOptionalInt("num.replica.alter.log.dirs.threads"),
+            (int)GetLong("alter.log.dirs.replication.quota.window.num"),
+            TimeSpan.FromSeconds(GetLong("alter.log.dirs.replication.quota.window.size.seconds")),
+            GetDuration("remote.log.manager.task.interval.ms"))
         {
             Timeouts = new FailureTimeouts(configs.Static),
         };
+
+        string? FindValue(string name) => configs.BrokerValue(MetadataImage.Empty, name);
+        long GetLong(string name) => long.Parse(FindValue(name)!, CultureInfo.InvariantCulture);
+        int? GetOptionalInt(string name) => FindValue(name) is null ? null : (int)GetLong(name);
+        TimeSpan GetDuration(string name) => TimeSpan.FromMilliseconds(Math.Min(GetLong(name), int.MaxValue - 1));
     }
 }

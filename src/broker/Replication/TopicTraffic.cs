@@ -38,13 +38,13 @@ public sealed class BrokerTraffic
     /// <param name="topic">Null for an unknown topic.</param>
     public void Produced(string? topic, bool isDone, int records, int bytes)
     {
-        Count(All);
+        CountProduce(All);
         if (topic is not null)
         {
-            Count(Of(topic));
+            CountProduce(Of(topic));
         }
 
-        void Count(TopicTraffic traffic)
+        void CountProduce(TopicTraffic traffic)
         {
             traffic.Produces.Add(1);
             if (isDone)
@@ -61,13 +61,13 @@ public sealed class BrokerTraffic
 
     public void Fetched(string? topic, bool isDone, long bytes)
     {
-        Count(All);
+        CountFetch(All);
         if (topic is not null)
         {
-            Count(Of(topic));
+            CountFetch(Of(topic));
         }
 
-        void Count(TopicTraffic traffic)
+        void CountFetch(TopicTraffic traffic)
         {
             traffic.Fetches.Add(1);
             if (isDone)
@@ -102,5 +102,5 @@ public sealed class BrokerTraffic
         }
     }
 
-    private TopicTraffic Of(string topic) => _topics.TryGetValue(topic, out var traffic) ? traffic : _topics.GetOrAdd(topic, _ => new TopicTraffic());
+    private TopicTraffic Of(string topic) => _topics.GetOrAdd(topic, static _ => new TopicTraffic());
 }

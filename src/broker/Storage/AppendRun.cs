@@ -25,18 +25,24 @@ public sealed class AppendRun : IDisposable
         _checkInvariants = checkInvariants;
     }
 
-    /// <param name="result">Holds once <see cref="Write"/> has returned.</param>
+    /// <param name="result">Valid once <see cref="Write"/> has returned.</param>
     /// <returns>False if the batch needs <see cref="Log.Append"/>, after this run is written.</returns>
     public bool TryAdd(Span<byte> batch, out AppendResult result)
     {
         result = default;
         if (batch.Length > Math.Min(MaxBatchBytes, MaxBytes - _bytes.Length)) return false;
         if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.SizeInBytes != batch.Length) return false;
-        if (header.IsControl || header.IsTransactional || (header.HasProducerId && !IsInSequence(header))) return false;
+        if (header.IsControl || header.IsTransactional) return false;
+        if (header.HasProducerId && !IsInSequence(header)) return false;
+
         header = _appender.Stamp(batch, header, _leaderEpoch, _records);
         if (!_appender.ContinuesActiveSegment(header, _bytes.Length)) return false;
 
-        if (header.HasProducerId) _nextOfProducers[header.ProducerId] = (header.ProducerEpoch, header.LastSequence + 1L);
+        if (header.HasProducerId)
+        {
+            _nextOfProducers[header.ProducerId] = (header.ProducerEpoch, header.LastSequence + 1L);
+        }
+
         _bytes.Append(batch);
         _records += header.LastOffsetDelta + 1L;
         result = _appender.ResultOf(header);
@@ -62,7 +68,14 @@ public sealed class AppendRun : IDisposable
 
     public void Dispose() => _bytes.Dispose();
 
-    private bool IsInSequence(in RecordBatchHeader header) => _nextOfProducers.TryGetValue(header.ProducerId, out var next)
-        ? next == (header.ProducerEpoch, header.BaseSequence)
-        : _appender.IsNextOfProducer(header);
+    private bool IsInSequence(in RecordBatchHeader header)
+    {
+        // The log does not know yet about the producer's earlier batches in this run.
+        if (_nextOfProducers.TryGetValue(header.ProducerId, out var expected))
+        {
+            return header.ProducerEpoch == expected.Epoch && header.BaseSequence == expected.Sequence;
+        }
+
+        return _appender.IsNextOfProducer(header);
+    }
 }

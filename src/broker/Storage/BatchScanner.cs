@@ -33,9 +33,11 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
             _buffered = file.Read(_next, _buffer[..Math.Min(_buffer.Length, end - _next)]);
             if (_buffered < RecordBatchHeader.Size) return Stop();
         }
+
         var bytes = _buffer.Slice(_next - _bufferedFrom, RecordBatchHeader.Size);
         if (RecordBatchHeader.TryRead(bytes, out Header) != ErrorCode.None) return Stop();
         if (Header.SizeInBytes > end - _next || Header.LastOffsetDelta < 0 || Header.BaseOffset < 0) return Stop();
+
         Position = _next;
         _next += Header.SizeInBytes;
         return true;

@@ -17,6 +17,8 @@ internal sealed record Takeover(int LeaderEpoch, int MinInSyncReplicas, bool Wai
 /// </remarks>
 internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IReadOnlyList<int> otherBrokers, Takeover? takeover)
 {
+    private const long NoSegment = -1;
+
     private readonly Log _log = replica.Log;
 
     /// <summary>The epoch of the takeover, once the log's end is complete. The replica may lead then, even if a damaged range stays.</summary>
@@ -40,11 +42,16 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         }
 
         // The repair of one segment may show that the next one has to be written again too.
-        for (var after = -1L; _log.DamagedSegments.FirstOrDefault(baseOffset => baseOffset > after, -1) is var segment and >= 0; after = segment)
+        var segment = FindNextDamagedSegment(after: NoSegment);
+        while (segment != NoSegment)
         {
             await RepairAsync(segment).ConfigureAwait(false);
+            segment = FindNextDamagedSegment(after: segment);
         }
     }
+
+    private long FindNextDamagedSegment(long after) =>
+        _log.DamagedSegments.FirstOrDefault(baseOffset => baseOffset > after, NoSegment);
 
     private bool CheckSuspects()
     {
@@ -54,57 +61,85 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     /// <summary>Copies what the most advanced replica has beyond this log's end. If this log had lost it, followers would now truncate it.</summary>
     /// <returns>False while a replica that may have more has not responded.</returns>
-    private async Task<bool> CatchUpAsync(Takeover elected)
+    private async Task<bool> CatchUpAsync(Takeover terms)
     {
-        var responses = await QueryPeersAsync(elected.LeaderEpoch).ConfigureAwait(false);
+        var responses = await QueryPeersAsync(terms.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
-        var givesUp = repairs.AcceptsLoss(replica.TopicPartition) || (elected.IsOverdue && !elected.WaitsForAll);
-        if (!givesUp && responses.Any(response => response.Log is null && (elected.WaitsForAll || !response.IsAbsent)))
+        var hasWaitedEnough = terms.IsOverdue && !terms.WaitsForAll;
+        var givesUp = repairs.AcceptsLoss(replica.TopicPartition) || hasWaitedEnough;
+        var unreadPeers = responses.Where(response => response.Log is null);
+        if (!givesUp && unreadPeers.Any(response => terms.WaitsForAll || !response.IsAbsent))
         {
             return false;
         }
 
-        var logs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
-        var peers = logs.ConvertAll(peer => peer.UpToEpoch(elected.LeaderEpoch));
-        var epochs = new LastEpochRepair(
-            repairs, _log, elected.LeaderEpoch, (broker, offset) => ReadAsync(broker, elected.LeaderEpoch, offset),
-            change => ChangeAsync(change, elected.LeaderEpoch));
-        if (otherBrokers.Count > 0 && !await epochs.CorrectOwnAsync(peers, givesUp).ConfigureAwait(false))
+        var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
+        var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(terms.LeaderEpoch));
+        var epochRepair = new LastEpochRepair(
+            repairs, _log, terms.LeaderEpoch, (broker, offset) => ReadAsync(broker, terms.LeaderEpoch, offset),
+            change => ChangeAsync(change, terms.LeaderEpoch));
+        if (otherBrokers.Count > 0)
         {
-            return false;
-        }
-
-        // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
-        var ahead = peers.Where(ContinuesLog).OrderByDescending(peer => peer.LastEpoch).ThenByDescending(peer => peer.EndOffset).ToList();
-        var from = _log.LogEndOffset;
-        var expectedEnd = _log.ExpectedEndOffset;
-        foreach (var peer in ahead.TakeWhile(peer => peer.LastEpoch == ahead[0].LastEpoch))
-        {
-            if (await CopyEndAsync(peer, elected.LeaderEpoch).ConfigureAwait(false))
+            var isEpochChecked = await epochRepair.CorrectOwnAsync(peers, givesUp).ConfigureAwait(false);
+            if (!isEpochChecked)
             {
-                repairs.OnCaughtUp(replica, peer.BrokerId, from);
+                return false;
+            }
+        }
+
+        if (!await TryCopyFromMostAdvancedAsync(peers, terms, givesUp).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        var isRaisedEpochHandled = await epochRepair.CopyRaisedAsync(reportedLogs).ConfigureAwait(false);
+        if (!isRaisedEpochHandled && !givesUp)
+        {
+            return false;
+        }
+
+        return await TrySkipLostOffsetsAsync(responses, terms).ConfigureAwait(false);
+    }
+
+    /// <returns>False if records are still missing, and the takeover has to try again.</returns>
+    private async Task<bool> TryCopyFromMostAdvancedAsync(List<PeerLog> peers, Takeover terms, bool givesUp)
+    {
+        // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
+        var peersAhead = peers
+            .Where(ContinuesLog)
+            .OrderByDescending(peer => peer.LastEpoch)
+            .ThenByDescending(peer => peer.EndOffset)
+            .ToList();
+        var initialEnd = _log.LogEndOffset;
+        var expectedEnd = _log.ExpectedEndOffset;
+        foreach (var peer in peersAhead.TakeWhile(peer => peer.LastEpoch == peersAhead[0].LastEpoch))
+        {
+            if (await CopyEndAsync(peer, terms.LeaderEpoch).ConfigureAwait(false))
+            {
+                repairs.OnCaughtUp(replica, peer.BrokerId, initialEnd);
             }
         }
 
         var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
-        if ((!givesUp || hasEmptiedLog) && ahead.Count > 0 && _log.LogEndOffset < ahead[0].EndOffset)
-        {
-            return false;
-        }
-
-        if (!await epochs.CopyRaisedAsync(logs).ConfigureAwait(false) && !givesUp)
-        {
-            return false;
-        }
-
-        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a power cut.
-        var wasUncommitted = IsEnoughToJudge(responses) && !_log.HasLostCommittedEnd;
-        if (ReplicaRepairs.LostEndOf(_log) is not { } lost || wasUncommitted || !elected.KeepsOffsets)
+        if (givesUp && !hasEmptiedLog)
         {
             return true;
         }
 
-        if (!await ChangeAsync(log => log.SkipTo(lost.To, elected.LeaderEpoch), elected.LeaderEpoch).ConfigureAwait(false))
+        return peersAhead.Count == 0 || _log.LogEndOffset >= peersAhead[0].EndOffset;
+    }
+
+    /// <summary>Moves the log end past lost records that may have been committed, so that their offsets stay unused.</summary>
+    private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover terms)
+    {
+        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a power cut.
+        var wasUncommitted = IsEnoughToJudge(responses) && !_log.HasLostCommittedEnd;
+        if (ReplicaRepairs.LostEndOf(_log) is not { } lost || wasUncommitted || !terms.KeepsOffsets)
+        {
+            return true;
+        }
+
+        if (!await ChangeAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch).ConfigureAwait(false))
         {
             return false;
         }
@@ -113,12 +148,21 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return true;
     }
 
+    /// <summary>Whether a record that none of the responses shows cannot have been committed.</summary>
     private bool IsEnoughToJudge(PeerResponse[] responses) =>
         takeover is { MinInSyncReplicas: > 1 } && responses.Length > 0 && responses.All(response => response.Log is not null);
 
-    private bool ContinuesLog(PeerLog peer) =>
-        peer.EndOffset > _log.LogEndOffset && peer.LastEpoch >= (_log.LeaderEpochs.Latest ?? 0)
-        && (_log.LogStartOffset == _log.LogEndOffset || peer.StartOffset >= _log.LogEndOffset || peer.CommonEndOffset(_log) >= _log.LogEndOffset);
+    private bool ContinuesLog(PeerLog peer)
+    {
+        var isAhead = peer.EndOffset > _log.LogEndOffset && peer.LastEpoch >= (_log.LeaderEpochs.Latest ?? 0);
+        if (!isAhead)
+        {
+            return false;
+        }
+
+        var hasNoOverlap = _log.LogStartOffset == _log.LogEndOffset || peer.StartOffset >= _log.LogEndOffset;
+        return hasNoOverlap || peer.CommonEndOffset(_log) >= _log.LogEndOffset;
+    }
 
     /// <returns>Whether anything was copied.</returns>
     private async Task<bool> CopyEndAsync(PeerLog peer, int leaderEpoch)
@@ -128,17 +172,15 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         {
             var copiesAll = peer.StartOffset > _log.LogEndOffset || _log.HasMissedTombstones(peer.PurgedOffset);
             var offset = copiesAll ? peer.StartOffset : _log.LogEndOffset;
-            if (await ReadAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false) is not { Batches.IsEmpty: false } read)
+            var fetched = await ReadAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false);
+            if (fetched is null || fetched.Batches.IsEmpty || fetched.PurgedOffset != peer.PurgedOffset)
             {
                 break;
             }
 
             var isAppended = false;
-            if (read.PurgedOffset == peer.PurgedOffset)
-            {
-                await ChangeAsync(log => isAppended = Append(log, read, offset, copiesAll, leaderEpoch), leaderEpoch).ConfigureAwait(false);
-            }
-
+            await ChangeAsync(log => isAppended = Append(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
+                .ConfigureAwait(false);
             if (!isAppended)
             {
                 break;
@@ -150,34 +192,36 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return hasCopied;
     }
 
-    private static bool Append(Log log, PeerLog read, long offset, bool copiesAll, int leaderEpoch)
+    private static bool Append(Log log, PeerLog fetched, long offset, bool copiesAll, int leaderEpoch)
     {
-        if (RecordBatchHeader.TryRead(read.Batches.Span, out var first) != ErrorCode.None)
+        if (RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) != ErrorCode.None)
         {
             return false;
         }
 
         // The other log may start inside a batch.
-        if (copiesAll || (log.LogStartOffset == log.LogEndOffset && first.BaseOffset < log.LogEndOffset))
+        var mustAlignEmptyLog = log.LogStartOffset == log.LogEndOffset && first.BaseOffset < log.LogEndOffset;
+        if (copiesAll || mustAlignEmptyLog)
         {
             // If the other replica now goes away, this one must not lead with a part of the log.
-            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, read.EndOffset));
+            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, fetched.EndOffset));
             log.TruncateFullyAndStartAt(Math.Min(offset, first.BaseOffset));
             log.Flush();
         }
 
-        if (log.MustAdoptPurgedOffset(read.PurgedOffset))
+        if (log.MustAdoptPurgedOffset(fetched.PurgedOffset))
         {
-            log.AdoptPurgedOffset(read.PurgedOffset);
+            log.AdoptPurgedOffset(fetched.PurgedOffset);
         }
 
-        var end = log.LogEndOffset;
-        if (log.AppendAsFollower(read.Batches.Span, leaderEpoch).Error != ErrorCode.None || log.LogEndOffset == end)
+        var previousEnd = log.LogEndOffset;
+        var result = log.AppendAsFollower(fetched.Batches.Span, leaderEpoch);
+        if (result.Error != ErrorCode.None || log.LogEndOffset == previousEnd)
         {
             return false;
         }
 
-        if (offset == read.StartOffset && first.BaseOffset < offset)
+        if (offset == fetched.StartOffset && first.BaseOffset < offset)
         {
             log.AdvanceLogStartOffset(offset);
         }
@@ -187,7 +231,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     private async Task RepairAsync(long segment)
     {
-        if (_log.NextSegmentBase(segment) is null && !await ChangeAsync(log => log.Roll()).ConfigureAwait(false))
+        var isActiveSegment = _log.NextSegmentBase(segment) is null;
+        if (isActiveSegment && !await ChangeAsync(log => log.Roll()).ConfigureAwait(false))
         {
             return;
         }
@@ -202,12 +247,15 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var responses = await QueryPeersAsync(leaderEpoch: -1).ConfigureAwait(false);
         var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var isCompacted = peers.Select(peer => peer.PurgedOffset).Append(_log.CompactedOffset).Max() > segment;
-        if (peers.Count == responses.Length && await TryDropAsync(damage, peers, isCompacted, IsEnoughToJudge(responses)).ConfigureAwait(false))
+        var haveAllResponded = peers.Count == responses.Length;
+        if (haveAllResponded && await TryDropAsync(damage, peers, isCompacted, IsEnoughToJudge(responses)).ConfigureAwait(false))
         {
             return;
         }
 
-        foreach (var sources in isCompacted ? peers.Select(peer => new List<PeerLog> { peer }) : [peers])
+        // Each replica is compacted on its own, so a compacted segment must come whole from a single replica.
+        var sourceGroups = isCompacted ? peers.Select(peer => new List<PeerLog> { peer }) : [peers];
+        foreach (var sources in sourceGroups)
         {
             if (sources.Count > 0 && await RestoreAsync(segment, sources, copiesAll: isCompacted, givesUp: false).ConfigureAwait(false))
             {
@@ -217,19 +265,20 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         if (repairs.AcceptsLoss(replica.TopicPartition))
         {
-            await RestoreAsync(segment, isCompacted ? [] : peers, copiesAll: false, givesUp: true).ConfigureAwait(false);
+            var usableSources = isCompacted ? [] : peers;
+            await RestoreAsync(segment, usableSources, copiesAll: false, givesUp: true).ConfigureAwait(false);
         }
     }
 
     /// <summary>Removes a damaged range that the partition does not need any more.</summary>
     /// <param name="peers">All other replicas.</param>
-    private async Task<bool> TryDropAsync(DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool isEnoughToJudge)
+    private async Task<bool> TryDropAsync(DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool canProveUncommitted)
     {
         if (peers.Count == 0)
         {
             // Operators delete the oldest files to free a disk. Consumers must not be held at a range that is gone altogether.
-            if (!_log.HasLostFirstSegment || damage.From != _log.FirstSegmentOffset
-                || !await ChangeAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
+            var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
+            if (!isFirstSegmentGone || !await ChangeAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
             {
                 return false;
             }
@@ -239,20 +288,29 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         }
 
         // Retention has deleted the needed records on all other replicas, and would soon delete them here.
-        var start = peers.Min(peer => peer.StartOffset);
-        if (start > Math.Max(isCompacted ? 0 : damage.From, _log.LogStartOffset) && start <= _log.HighWatermark)
+        var peersStart = peers.Min(peer => peer.StartOffset);
+        var neededFrom = isCompacted ? 0 : damage.From;
+        if (peersStart > Math.Max(neededFrom, _log.LogStartOffset) && peersStart <= _log.HighWatermark)
         {
-            return await ChangeAsync(log => log.AdvanceLogStartOffset(start)).ConfigureAwait(false);
+            return await ChangeAsync(log => log.AdvanceLogStartOffset(peersStart)).ConfigureAwait(false);
         }
 
         // No follower ever had the range, so nothing from there on was committed. Followers could never get past it.
-        return isEnoughToJudge && damage.From >= _log.HighWatermark && peers.TrueForAll(peer => peer.EndOffset <= damage.From)
-            && await ChangeAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch).ConfigureAwait(false);
+        var isUncommitted = canProveUncommitted
+            && damage.From >= _log.HighWatermark
+            && peers.TrueForAll(peer => peer.EndOffset <= damage.From);
+        if (isUncommitted)
+        {
+            return await ChangeAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch).ConfigureAwait(false);
+        }
+
+        return false;
     }
 
     private async Task<bool> RestoreAsync(long segment, List<PeerLog> sources, bool copiesAll, bool givesUp)
     {
-        if (await repairs.OnDiskAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false) is not { } restore)
+        var restore = await repairs.OnDiskAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
+        if (restore is null)
         {
             return false;
         }
@@ -275,11 +333,15 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             }
 
             var isInstalled = false;
-            await ChangeAsync(log => isInstalled = log.TryInstall(restore, copiesAll ? sources[0].PurgedOffset : 0)).ConfigureAwait(false);
+            var purgedOffset = copiesAll ? sources[0].PurgedOffset : 0;
+            await ChangeAsync(log => isInstalled = log.TryInstall(restore, purgedOffset)).ConfigureAwait(false);
             if (isInstalled)
             {
                 repairs.OnRepaired(replica, segment);
-                restore.Lost.ToList().ForEach(range => repairs.OnLost(replica, range));
+                foreach (var range in restore.Lost.ToList())
+                {
+                    repairs.OnLost(replica, range);
+                }
             }
 
             return isInstalled;
@@ -290,10 +352,16 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     {
         foreach (var source in sources)
         {
+            var fetched = await ReadAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false);
             // If the source has removed tombstones since the restore began, its batches no longer fit those that were written.
-            if (await ReadAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false) is { } read
-                && read.PurgedOffset == source.PurgedOffset
-                && await repairs.OnDiskAsync(() => restore.Add(read.Batches.Span, read.CommonEndOffset(_log))).ConfigureAwait(false))
+            if (fetched is null || fetched.PurgedOffset != source.PurgedOffset)
+            {
+                continue;
+            }
+
+            var isAdded = await repairs.OnDiskAsync(() => restore.Add(fetched.Batches.Span, fetched.CommonEndOffset(_log)))
+                .ConfigureAwait(false);
+            if (isAdded)
             {
                 return true;
             }

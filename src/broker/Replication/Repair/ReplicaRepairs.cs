@@ -55,11 +55,13 @@ public sealed class ReplicaRepairs : IDisposable
         get
         {
             var damaged = _replicas.All.SelectMany(replica => DamageOf(replica.Log), (replica, range) => (replica.Id, Range: range, IsLost: false));
-            foreach (var (id, range, isLost) in damaged.Concat(_lost.Select(lost => (lost.Id, lost.Range, IsLost: true))))
+            var lost = _lost.Select(entry => (entry.Id, entry.Range, IsLost: true));
+            foreach (var (id, range, isLost) in damaged.Concat(lost))
             {
                 if (_metadata.PartitionOf(id) is { } partition)
                 {
-                    yield return new ReplicaDamage(partition, range, isLost, _metadata.RegistrationOf(id)?.Replicas.Length > 1);
+                    var hasOtherReplicas = _metadata.RegistrationOf(id) is { Replicas.Length: > 1 };
+                    yield return new ReplicaDamage(partition, range, isLost, hasOtherReplicas);
                 }
             }
         }
@@ -85,7 +87,8 @@ public sealed class ReplicaRepairs : IDisposable
     internal Task<T> OnDiskAsync<T>(Func<T> work)
     {
         var task = new Task<T>(work, TaskCreationOptions.RunContinuationsAsynchronously);
-        return _thread.Enqueue(task.RunSynchronously) ? task : Task.FromCanceled<T>(Stopping);
+        var isQueued = _thread.Enqueue(task.RunSynchronously);
+        return isQueued ? task : Task.FromCanceled<T>(Stopping);
     }
 
     internal void OnRepaired(Replica replica, long baseOffset)
@@ -106,12 +109,15 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
     internal static DamagedRange? LostEndOf(Log log)
     {
-        var expected = log.ExpectedEndOffset;
+        var expectedEnd = log.ExpectedEndOffset;
         var end = log.LogEndOffset;
-        return expected > end
-            ? new DamagedRange(end, expected, $"the files in {log.Folder} end early or are gone")
-            : null;
+        if (expectedEnd <= end)
+        {
+            return null;
+        }
+
+        return new DamagedRange(end, expectedEnd, $"the files in {log.Folder} end early or are gone");
     }
 
-    private static IEnumerable<DamagedRange> DamageOf(Log log) => LostEndOf(log) is { } end ? log.Damage.Append(end) : log.Damage;
+    private static IEnumerable<DamagedRange> DamageOf(Log log) => LostEndOf(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
 }

@@ -15,8 +15,12 @@ internal sealed class FollowerAppends(
     /// last epoch is different: it had those records and deleted them before its leader did. It continues, and its end must not move back, because
     /// the leader may already count it as in sync.
     /// </summary>
-    public static bool StartsAboveLeader(Replica replica, long leaderLogStartOffset) =>
-        replica.History is { Epochs.Latest: null, LogStartOffset: var start } && start == replica.Log.LogEndOffset && leaderLogStartOffset < start;
+    public static bool StartsAboveLeader(Replica replica, long leaderLogStartOffset)
+    {
+        var history = replica.History;
+        var isEmptyWithoutEpochs = history is { Epochs.Latest: null } && history.LogStartOffset == replica.Log.LogEndOffset;
+        return isEmptyWithoutEpochs && leaderLogStartOffset < history.LogStartOffset;
+    }
 
     public void OnAppendFetched(AppendFetched fetched)
     {
@@ -37,13 +41,18 @@ internal sealed class FollowerAppends(
     }
 
     public Task OnTruncateAsync(Truncate truncate) => ChangeLogAsync(truncate.At, truncate.Reply, () =>
-        TruncateToAsync(Math.Clamp(DivergingOffset(truncate), 0, replica.Log.LogEndOffset), truncate.At.LeaderEpoch));
+    {
+        var offset = Math.Clamp(DivergingOffset(truncate), 0, replica.Log.LogEndOffset);
+        return TruncateToAsync(offset, truncate.At.LeaderEpoch);
+    });
 
     public Task OnStartOverAsync(StartOver start) => ChangeLogAsync(start.At, start.Reply, async () =>
     {
         var leaderStart = start.LeaderLogStartOffset;
-        var isOutOfSync = host.Metadata.RegistrationOf(replica.Id)?.Isr.Contains(replica.Id.BrokerId) == false;
-        if (leaderStart > replica.Log.LogEndOffset || (isOutOfSync && StartsAboveLeader(replica, leaderStart)))
+        var isOutOfSync = host.Metadata.RegistrationOf(replica.Id) is { } registration
+            && !registration.Isr.Contains(replica.Id.BrokerId);
+        var missesEarlierRecords = isOutOfSync && StartsAboveLeader(replica, leaderStart);
+        if (leaderStart > replica.Log.LogEndOffset || missesEarlierRecords)
         {
             logger.Warning("{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
                 replica.TopicPartition, start.At.LeaderEpoch, leaderStart, replica.Log.LogEndOffset);
@@ -100,7 +109,12 @@ internal sealed class FollowerAppends(
         FollowOffsets(fetched);
         host.Logs.FlushIfDue(log);
         follower.FlushIfJoining(fetched.HighWatermark);
-        return new FollowResult { Flushed = log.MustFlush ? host.Logs.FlushRecordsAsync(log) : null };
+        if (log.MustFlush)
+        {
+            return new FollowResult { Flushed = host.Logs.FlushRecordsAsync(log) };
+        }
+
+        return default;
     }
 
     private bool LacksDiskSpace(ReadOnlySpan<byte> batches)
@@ -108,8 +122,13 @@ internal sealed class FollowerAppends(
         // Copy transaction markers even if the disk is short of space, because an open transaction blocks all READ_COMMITTED consumers. If the
         // leader is short of space too, it sends only markers.
         var isMarker = RecordBatchHeader.TryRead(batches, out var first) == ErrorCode.None && first.IsControl;
-        return !isMarker && host.DiskSpace.ShortageFor(replica.Log, batches.Length) is { StopsFollowers: true }
-            && !TopicNames.IsInternal(replica.TopicPartition.Topic);
+        if (isMarker)
+        {
+            return false;
+        }
+
+        var shortage = host.DiskSpace.ShortageFor(replica.Log, batches.Length);
+        return shortage is { StopsFollowers: true } && !TopicNames.IsInternal(replica.TopicPartition.Topic);
     }
 
     /// <summary>
@@ -118,7 +137,12 @@ internal sealed class FollowerAppends(
     private void AlignEmptyLog(ReadOnlySpan<byte> batches)
     {
         var log = replica.Log;
-        if (log.LogStartOffset != log.LogEndOffset || RecordBatchHeader.TryRead(batches, out var first) != ErrorCode.None) return;
+        var isEmpty = log.LogStartOffset == log.LogEndOffset;
+        if (!isEmpty || RecordBatchHeader.TryRead(batches, out var first) != ErrorCode.None)
+        {
+            return;
+        }
+
         if (first.BaseOffset < log.LogEndOffset && log.LogEndOffset <= first.LastOffset)
         {
             log.TruncateFullyAndStartAt(first.BaseOffset);
@@ -134,10 +158,19 @@ internal sealed class FollowerAppends(
 
     private long DivergingOffset(Truncate truncate)
     {
-        var own = replica.EndOffsetForEpoch(truncate.Epoch);
-        if (own == EpochEnd.Unknown) return truncate.EndOffset;
-        // If this log does not have the leader's epoch, drop its later epochs first. The next fetch then asks with an earlier epoch.
-        return own.Epoch == truncate.Epoch ? Math.Min(own.EndOffset, truncate.EndOffset) : own.EndOffset;
+        var localEpochEnd = replica.EndOffsetForEpoch(truncate.Epoch);
+        if (localEpochEnd == EpochEnd.Unknown)
+        {
+            return truncate.EndOffset;
+        }
+
+        if (localEpochEnd.Epoch != truncate.Epoch)
+        {
+            // This log lacks the leader's epoch, so drop its later epochs first. The next fetch asks with an earlier one.
+            return localEpochEnd.EndOffset;
+        }
+
+        return Math.Min(localEpochEnd.EndOffset, truncate.EndOffset);
     }
 
     private async Task TruncateToAsync(long offset, int leaderEpoch)
@@ -154,8 +187,15 @@ internal sealed class FollowerAppends(
 
         // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older records here because of newer
         // records that the leader has lost, and only the leader still has the older ones.
-        var copiesAll = log.LogStartOffset < offset && offset < log.CleanedOffset;
-        await host.Logs.TruncateAsync(log, copiesAll ? _ => log.TruncateFullyAndStartAt(log.LogStartOffset) : _ => log.TruncateTo(offset));
+        if (log.LogStartOffset < offset && offset < log.CleanedOffset)
+        {
+            await host.Logs.TruncateAsync(log, _ => log.TruncateFullyAndStartAt(log.LogStartOffset));
+        }
+        else
+        {
+            await host.Logs.TruncateAsync(log, _ => log.TruncateTo(offset));
+        }
+
         if (log.LogEndOffset < end)
         {
             retention.ScheduleFileDeletion();
@@ -172,9 +212,9 @@ internal sealed class FollowerAppends(
         }
     }
 
-    private async Task ChangeLogAsync(FetchPosition at, TaskCompletionSource<FollowResult> reply, Func<Task> change)
+    private async Task ChangeLogAsync(FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
     {
-        if (ResultIfStale(at) is { } stale)
+        if (ResultIfStale(position) is { } stale)
         {
             reply.SetResult(stale);
             return;
@@ -192,15 +232,29 @@ internal sealed class FollowerAppends(
     }
 
     /// <returns>Null if the replica still is where the fetch began.</returns>
-    private FollowResult? ResultIfStale(FetchPosition at)
+    private FollowResult? ResultIfStale(FetchPosition position)
     {
-        if (!role.MayCopyIn(at.LeaderEpoch)) return new FollowResult(ErrorCode.None, null);
-        return replica.Log.LogEndOffset == at.Offset ? null : new FollowResult(ErrorCode.None, follower.Position);
+        if (!role.MayCopyIn(position.LeaderEpoch))
+        {
+            return new FollowResult(ErrorCode.None, Next: null);
+        }
+
+        if (replica.Log.LogEndOffset != position.Offset)
+        {
+            return new FollowResult(ErrorCode.None, follower.Position);
+        }
+
+        return null;
     }
 
     private void Reply(TaskCompletionSource<FollowResult> reply, FollowResult result)
     {
-        reply.SetResult(result.Error == ErrorCode.None ? result with { Next = follower.Position } : result);
+        if (result.Error == ErrorCode.None)
+        {
+            result = result with { Next = follower.Position };
+        }
+
+        reply.SetResult(result);
         role.NotifyChanged();
     }
 

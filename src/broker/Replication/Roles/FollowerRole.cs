@@ -19,7 +19,11 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     {
         var isInSync = registration.Isr.Contains(replica.Id.BrokerId);
         _isBeingAdded = registration.AddingReplicas.Contains(replica.Id.BrokerId) && !isInSync;
-        _hasFlushedToJoin &= _isBeingAdded && role.Epoch == registration.LeaderEpoch;
+        if (!_isBeingAdded || role.Epoch != registration.LeaderEpoch)
+        {
+            _hasFlushedToJoin = false;
+        }
+
         // Within an epoch only the ISR or the settings change, which does not affect following.
         if (!role.MayCopyIn(registration.LeaderEpoch))
         {

@@ -16,6 +16,9 @@ internal sealed class LeaderAppends(
         public static GatheringEnded Instance { get; } = new();
     }
 
+    private const short AcksAll = -1;
+    private const short AcksLeader = 1;
+
     /// <summary>Neither checked nor written yet, as if they were still in the mailbox.</summary>
     private readonly Queue<Append> _gathered = new();
     private readonly KeyGuard _keys = new(replica);
@@ -23,13 +26,17 @@ internal sealed class LeaderAppends(
     /// <param name="hasMoreMessages">If so, the append waits for those that follow it, to share a write with them.</param>
     public void OnAppend(Append append, bool hasMoreMessages)
     {
-        if (_gathered.Count == 0 && (!hasMoreMessages || append.Batch.Length > AppendRun.MaxBatchBytes))
+        if (_gathered.Count == 0)
         {
-            AppendAlone(append);
-            return;
+            if (!hasMoreMessages || append.Batch.Length > AppendRun.MaxBatchBytes)
+            {
+                AppendAlone(append);
+                return;
+            }
+
+            replica.Actor.Tell(GatheringEnded.Instance, ActorRefs.NoSender);
         }
 
-        if (_gathered.Count == 0) replica.Actor.Tell(GatheringEnded.Instance, ActorRefs.NoSender);
         _gathered.Enqueue(append);
     }
 
@@ -37,7 +44,7 @@ internal sealed class LeaderAppends(
     public void AppendGathered()
     {
         if (_gathered.Count == 0) return;
-        var added = new Queue<(Append Append, AppendResult Result)>(_gathered.Count);
+        var appendsInRun = new Queue<(Append Append, AppendResult Result)>(_gathered.Count);
         using var run = replica.Log.BeginRun(role.Epoch);
         try
         {
@@ -45,58 +52,66 @@ internal sealed class LeaderAppends(
             {
                 if (MayShareWrite(append) && _keys.TryAdd(append) && run.TryAdd(append.Batch.Span, out var result))
                 {
-                    added.Enqueue((_gathered.Dequeue(), result));
+                    appendsInRun.Enqueue((_gathered.Dequeue(), result));
                 }
                 else
                 {
-                    Write(run, added);
+                    Write(run, appendsInRun);
                     AppendAlone(_gathered.Dequeue());
                 }
             }
 
-            Write(run, added);
+            Write(run, appendsInRun);
         }
         finally
         {
-            // Only a bug leaves any. Their senders would wait for ever.
-            foreach (var (append, _) in added) append.Reply.Complete(AppendOutcome.GivenUp(ErrorCode.UnknownServerError));
+            // Appends are left here only after a bug. Without a response, their senders would wait for ever.
+            foreach (var (append, _) in appendsInRun) append.Reply.Complete(AppendOutcome.GivenUp(ErrorCode.UnknownServerError));
         }
     }
 
-    /// <summary>The actor stops.</summary>
+    /// <summary>Rejects the gathered appends when the actor stops.</summary>
     public void RejectGathered()
     {
         while (_gathered.TryDequeue(out var append)) append.Undelivered();
     }
 
-    private bool MayShareWrite(Append append) =>
-        append.Origin == AppendOrigin.Client && append.AtOffset is null && CheckRole(append) == ErrorCode.None
-        && !sequenceGapGrace.CoversUnknownProducer(append.Batch.Span, replica.Log) && CheckDiskSpace(append) is null;
+    private bool MayShareWrite(Append append)
+    {
+        if (append.Origin != AppendOrigin.Client || append.AtOffset is not null)
+        {
+            return false;
+        }
 
-    private void Write(AppendRun run, Queue<(Append Append, AppendResult Result)> added)
+        return CheckRole(append) == ErrorCode.None
+            && !sequenceGapGrace.CoversUnknownProducer(append.Batch.Span, replica.Log)
+            && CheckDiskSpace(append) is null;
+    }
+
+    private void Write(AppendRun run, Queue<(Append Append, AppendResult Result)> appendsInRun)
     {
         _keys.OnWritten();
-        if (added.Count == 0) return;
+        if (appendsInRun.Count == 0) return;
         try
         {
             run.Write();
         }
         catch (LogIOException e)
         {
-            while (added.TryDequeue(out var failed)) Reject(failed.Append, ErrorCode.KafkaStorageError);
+            while (appendsInRun.TryDequeue(out var failed)) Reject(failed.Append, ErrorCode.KafkaStorageError);
             OnWriteFailed(e);
             return;
         }
 
-        while (added.TryDequeue(out var written)) Acknowledge(written.Append, written.Result);
+        while (appendsInRun.TryDequeue(out var written)) Acknowledge(written.Append, written.Result);
         leader.OnAppended();
     }
 
     private void AppendAlone(Append append)
     {
-        if (append.Series is { FirstError: not ErrorCode.None } broken)
+        if (append.Series is { FirstError: not ErrorCode.None } failedSeries)
         {
-            Reject(append, broken.FirstError);
+            Reject(append, failedSeries.FirstError);
             return;
         }
 
@@ -130,15 +145,22 @@ internal sealed class LeaderAppends(
         }
     }
 
-    /// <summary>Responds to a batch that does not continue the log. It may be a retry: restored records are old, so their producer expires.</summary>
+    /// <summary>Responds to a batch whose offset is not the log end offset.</summary>
+    /// <remarks>
+    /// It may be a retry that the producer state no longer recognises: restored records are old, so their producer expires.
+    /// </remarks>
     private void AcknowledgeIfStored(Append append, long offset)
     {
         var log = replica.Log;
-        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        Span<byte> storedHeader = stackalloc byte[RecordBatchHeader.Size];
+        var bytesRead = 0;
         try
         {
-            using var slice = offset < log.LogEndOffset ? log.Read(offset, offset + 1, maxBytes: 0, atLeastOneBatch: true, out _) : null;
-            bytes = bytes[..(slice?.Read(0, bytes) ?? 0)];
+            if (offset < log.LogEndOffset)
+            {
+                using var slice = log.Read(offset, offset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
+                bytesRead = slice?.Read(0, storedHeader) ?? 0;
+            }
         }
         catch (LogIOException e)
         {
@@ -146,8 +168,8 @@ internal sealed class LeaderAppends(
             return;
         }
 
-        if (RecordBatchHeader.TryRead(bytes, out var stored) == ErrorCode.None && stored.HasProducerId
-            && RecordBatchHeader.TryRead(append.Batch.Span, out var sent) == ErrorCode.None && IdentityOf(stored) == IdentityOf(sent))
+        var hasStoredBatch = RecordBatchHeader.TryRead(storedHeader[..bytesRead], out var stored) == ErrorCode.None;
+        if (hasStoredBatch && IsRetryOf(stored, append.Batch.Span))
         {
             Acknowledge(append, new AppendResult(ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
         }
@@ -157,9 +179,18 @@ internal sealed class LeaderAppends(
                 append, ErrorCode.OffsetOutOfRange,
                 $"The batch begins at offset {offset}, and the log ends at {log.LogEndOffset}. Another client may have written to the partition.");
         }
+    }
 
-        static (long, short, int, long, long) IdentityOf(in RecordBatchHeader batch) =>
-            (batch.ProducerId, batch.ProducerEpoch, batch.BaseSequence, batch.BaseOffset, batch.LastOffset);
+    private static bool IsRetryOf(in RecordBatchHeader stored, ReadOnlySpan<byte> batch)
+    {
+        if (!stored.HasProducerId || RecordBatchHeader.TryRead(batch, out var sent) != ErrorCode.None)
+        {
+            return false;
+        }
+
+        var isSameProducer = stored.ProducerId == sent.ProducerId && stored.ProducerEpoch == sent.ProducerEpoch;
+        var hasSameOffsets = stored.BaseOffset == sent.BaseOffset && stored.LastOffset == sent.LastOffset;
+        return isSameProducer && hasSameOffsets && stored.BaseSequence == sent.BaseSequence;
     }
 
     private static void Reject(Append append, ErrorCode error, string? message = null)
@@ -177,14 +208,20 @@ internal sealed class LeaderAppends(
         if (replica.Log.Settings.KeyIndex && !host.Lease.MayAppend(replica)) return ErrorCode.NotLeaderOrFollower;
         var mirrorError = mirror.CheckLocalBatch(append.Batch.Span);
         if (mirrorError != ErrorCode.None) return mirrorError;
-        return append.Acks == -1 && role.Leader!.IsUnderMinIsr ? ErrorCode.NotEnoughReplicas : ErrorCode.None;
+        if (append.Acks == AcksAll && role.Leader!.IsUnderMinIsr) return ErrorCode.NotEnoughReplicas;
+        return ErrorCode.None;
     }
 
     /// <returns>Null if the batch may be written. Coordinators may use the disk's reserve, and a duplicate needs no space.</returns>
     private string? CheckDiskSpace(Append append)
     {
         var shortage = host.DiskSpace.ShortageFor(replica.Log, append.Batch.Length);
-        return shortage is null || append.Origin != AppendOrigin.Client || replica.Log.HasAlready(append.Batch.Span) ? null : $"{shortage}.";
+        if (shortage is null || append.Origin != AppendOrigin.Client || replica.Log.HasAlready(append.Batch.Span))
+        {
+            return null;
+        }
+
+        return $"{shortage}.";
     }
 
     private void Write(Append append)
@@ -212,8 +249,14 @@ internal sealed class LeaderAppends(
             Acknowledge(append, result);
             leader.OnAppended();
         }
-        else if (sequenceGapGrace.Covers(result.Error)) Reject(append, ErrorCode.NotLeaderOrFollower);
-        else Reject(append, result.Error, result.Message);
+        else if (sequenceGapGrace.Covers(result.Error))
+        {
+            Reject(append, ErrorCode.NotLeaderOrFollower);
+        }
+        else
+        {
+            Reject(append, result.Error, result.Message);
+        }
     }
 
     private void OnWriteFailed(LogIOException error)
@@ -232,8 +275,8 @@ internal sealed class LeaderAppends(
         // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps fail, with uncommitted batches.
         var queue = append.Acks switch
         {
-            -1 when result.LastOffset >= replica.HighWatermark => acks.Uncommitted,
-            1 when result.LastOffset >= ownOffset => acks.Unflushed,
+            AcksAll when result.LastOffset >= replica.HighWatermark => acks.Uncommitted,
+            AcksLeader when result.LastOffset >= ownOffset => acks.Unflushed,
             _ => null,
         };
         if (queue is null)

@@ -41,16 +41,30 @@ internal sealed class LeaderRole(
         var leader = new PartitionLeader(
             replica.Id.BrokerId, registration, minInSyncReplicas, replica.Log.LogEndOffset, replica.HighWatermark, host.NowMs,
             (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers, host.Directory.InterruptedLeadership(replica.Id), AdvanceOwnOffset());
-        role.BecomeLeader(leader, prepare: () =>
+        role.BecomeLeader(leader, prepare: () => PrepareLeadership(leader));
+    }
+
+    private void PrepareLeadership(PartitionLeader leader)
+    {
+        if (leader.Proposal is { } inheritedProposal)
         {
-            if (leader.Proposal is { } inherited) host.Proposals.Submit(replica.Id, inherited, replica.Actor);
-            foreach (var follower in leader.Isr.Where(id => id != replica.Id.BrokerId)) host.Followers.Expect(follower);
-            replica.PublishFollowers(leader.Followers);
-            CountOwnCopy(leader);
-            // A producer's batch may have been rejected before this broker became leader.
-            var wasInterrupted = host.Directory.InterruptedLeadership(replica.Id) is not null;
-            if (replica.Log.ProducerCount > 0 || wasInterrupted) sequenceGapGrace.Start();
-        });
+            host.Proposals.Submit(replica.Id, inheritedProposal, replica.Actor);
+        }
+
+        foreach (var follower in leader.Isr.Where(id => id != replica.Id.BrokerId))
+        {
+            host.Followers.Expect(follower);
+        }
+
+        replica.PublishFollowers(leader.Followers);
+        CountOwnCopy(leader);
+
+        // A producer's batch may have been rejected before this broker became leader.
+        var wasInterrupted = host.Directory.InterruptedLeadership(replica.Id) is not null;
+        if (replica.Log.ProducerCount > 0 || wasInterrupted)
+        {
+            sequenceGapGrace.Start();
+        }
     }
 
     /// <summary>Takes a new ISR, new replicas or new settings in the same leader epoch.</summary>
@@ -162,7 +176,15 @@ internal sealed class LeaderRole(
         var highWatermark = leader.HighWatermark;
         replica.AdvanceHighWatermark(highWatermark);
         acks.Uncommitted.CompleteUpTo(highWatermark);
-        replica.SealedEpoch = role.Mirror is { } mirror && IsSealed(mirror, leader) ? mirror.Epoch : Replica.NotSealed;
+        if (role.Mirror is { } mirror && IsSealed(mirror, leader))
+        {
+            replica.SealedEpoch = mirror.Epoch;
+        }
+        else
+        {
+            replica.SealedEpoch = Replica.NotSealed;
+        }
+
         // These records are on all in-sync replicas, which are fewer than min.insync.replicas: only more in-sync replicas can commit them now.
         if (leader.HeldByIsr > highWatermark) acks.Uncommitted.FailUpTo(leader.HeldByIsr, ErrorCode.NotEnoughReplicasAfterAppend);
         role.NotifyChanged();
@@ -172,11 +194,21 @@ internal sealed class LeaderRole(
     /// Whether the end of a mirrored log is final. The high watermark alone does not make it so. An in-sync follower that has not fetched from this
     /// leader yet may hold more of the source's records, and may lead next.
     /// </summary>
-    private bool IsSealed(MirrorRole mirror, PartitionLeader leader) =>
-        !mirror.Follows
-        && replica.HighWatermark == replica.Log.LogEndOffset
-        && !(mirror.AbortsTransactions && replica.Log.FirstUnstableOffset is not null)
-        && leader.Isr.All(id => id == replica.Id.BrokerId || replica.FollowerEnd(id) == replica.Log.LogEndOffset);
+    private bool IsSealed(MirrorRole mirror, PartitionLeader leader)
+    {
+        if (mirror.Follows || replica.HighWatermark != replica.Log.LogEndOffset)
+        {
+            return false;
+        }
+
+        var hasTransactionsToAbort = mirror.AbortsTransactions && replica.Log.FirstUnstableOffset is not null;
+        if (hasTransactionsToAbort)
+        {
+            return false;
+        }
+
+        return leader.Isr.All(id => id == replica.Id.BrokerId || replica.FollowerEnd(id) == replica.Log.LogEndOffset);
+    }
 
     private void ProposeIsr(PartitionLeader leader)
     {

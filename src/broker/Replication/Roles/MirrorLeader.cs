@@ -17,7 +17,13 @@ internal sealed class MirrorLeader(
 
     public void OnAppendMirrored(ReplicaActor.AppendMirrored append)
     {
-        var outcome = ContinuesSource(append.LeaderEpoch, append.EndOffset) ? Append(append.Batches.Span) : NotMirroring;
+        if (!ContinuesSource(append.LeaderEpoch, append.EndOffset))
+        {
+            append.Reply.SetResult(NotMirroring);
+            return;
+        }
+
+        var outcome = Append(append.Batches.Span);
         append.Reply.SetResult(outcome);
         // The local start of a tiered log must wait until the store has the records.
         if (outcome.Error != ErrorCode.None || replica.Log.Settings.RemoteStorageEnable) return;
@@ -27,20 +33,38 @@ internal sealed class MirrorLeader(
 
     public async Task OnBeginMirroredAsync(ReplicaActor.BeginMirrored begin)
     {
-        var outcome = ContinuesSource(begin.LeaderEpoch, begin.EndOffset) ? await BeginAsync(begin.Offset, begin.LeaderEpoch) : NotMirroring;
+        if (!ContinuesSource(begin.LeaderEpoch, begin.EndOffset))
+        {
+            begin.Reply.SetResult(NotMirroring);
+            return;
+        }
+
+        var outcome = await BeginAsync(begin.Offset, begin.LeaderEpoch);
         begin.Reply.SetResult(outcome);
     }
 
     /// <summary>Checks a batch from this cluster. A mirrored topic is read-only.</summary>
-    /// <remarks>
-    /// A producer tries again, and the handler tells it the reason once its metadata and this replica agree. A marker gets the error with which
-    /// coordinators count it as done: an open transaction with its producer id is the source's, except while the topic is handed back.
-    /// </remarks>
     public ErrorCode CheckLocalBatch(ReadOnlySpan<byte> batch)
     {
-        if (role.Mirror is not { } mirror) return ErrorCode.None;
-        if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || !header.IsControl) return ErrorCode.NotLeaderOrFollower;
-        return mirror.State == MirrorState.HandingBack && HasOpenTransaction(header.ProducerId) ? ErrorCode.None : ErrorCode.InvalidProducerEpoch;
+        if (role.Mirror is not { } mirror)
+        {
+            return ErrorCode.None;
+        }
+
+        if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || !header.IsControl)
+        {
+            // The producer retries, and the handler tells it the reason once its metadata and this replica agree.
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        // An open transaction with the marker's producer id is the source's, except while the topic is handed back.
+        if (mirror.State == MirrorState.HandingBack && HasOpenTransaction(header.ProducerId))
+        {
+            return ErrorCode.None;
+        }
+
+        // With this error, coordinators count the marker as done.
+        return ErrorCode.InvalidProducerEpoch;
     }
 
     /// <summary>After a forced cutover no marker of the source will come. Each new leader aborts what is still open in its log.</summary>
@@ -50,24 +74,31 @@ internal sealed class MirrorLeader(
         role.WithDisk("open transactions cannot be aborted", () =>
         {
             var nowMs = host.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
-            foreach (var open in OpenTransactions)
+            foreach (var producer in OpenTransactions)
             {
-                var marker = new EndTransactionMarker(ControlRecordType.Abort, Math.Max(0, open.CoordinatorEpoch));
-                var batch = RecordBatchBuilder.BuildMarker(marker, nowMs, open.ProducerId, open.Epoch);
+                var marker = new EndTransactionMarker(ControlRecordType.Abort, Math.Max(0, producer.CoordinatorEpoch));
+                var batch = RecordBatchBuilder.BuildMarker(marker, nowMs, producer.ProducerId, producer.Epoch);
                 replica.Log.Append(batch, role.Epoch, AppendOrigin.Replication);
                 logger.Warning("{0}: the forced cutover aborts the transaction of the source's producer {1}, open since offset {2}",
-                    replica.TopicPartition, open.ProducerId, open.TransactionFirstOffset);
+                    replica.TopicPartition, producer.ProducerId, producer.TransactionFirstOffset);
             }
 
             leader.OnAppended();
         });
     }
 
-    private bool HasOpenTransaction(long producerId) => OpenTransactions.Any(open => open.ProducerId == producerId);
+    private bool HasOpenTransaction(long producerId) => OpenTransactions.Any(producer => producer.ProducerId == producerId);
 
-    private bool ContinuesSource(int leaderEpoch, long endOffset) =>
-        role.Leader?.LeaderEpoch == leaderEpoch && role.Mirror is { Follows: true } && replica.Log.LogEndOffset == endOffset && !host.Contact.IsLost
-        && host.Metadata.Current.Mirrors.Find(replica.Id.TopicId) is { IsPaused: false };
+    private bool ContinuesSource(int leaderEpoch, long endOffset)
+    {
+        var isMirroringInEpoch = role.Leader?.LeaderEpoch == leaderEpoch && role.Mirror is { Follows: true };
+        if (!isMirroringInEpoch || replica.Log.LogEndOffset != endOffset || host.Contact.IsLost)
+        {
+            return false;
+        }
+
+        return host.Metadata.Current.Mirrors.Find(replica.Id.TopicId) is { IsPaused: false };
+    }
 
     private AppendOutcome Append(Span<byte> batches)
     {

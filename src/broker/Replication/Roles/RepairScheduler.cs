@@ -19,12 +19,14 @@ internal sealed class RepairScheduler(
     /// <summary>How long a replica that knows of no loss waits for other replicas that it cannot read, before it leads without them.</summary>
     private const long MaxTakeoverWaitMs = 30_000;
 
-    /// <summary>For so long a starting replica renews that wait: a large broker loads for minutes, and may have the only copy of records.</summary>
+    /// <summary>How long a peer that is still starting may extend that wait.</summary>
+    /// <remarks>A large broker loads its logs for minutes, and may have the only copy of some records.</remarks>
     private const long MaxStartWaitMs = 600_000;
 
     private const long FirstBackoffMs = 50;
     private const long MaxTakeoverBackoffMs = 500;
     private const long MaxRepairBackoffMs = 30_000;
+    private const int MaxBackoffDoublings = 16;
 
     /// <summary>After so many failed attempts a follower copies again. Perhaps no replica has the range, and new records need copies.</summary>
     private const int MaxAttemptsOutOfSync = 5;
@@ -84,9 +86,13 @@ internal sealed class RepairScheduler(
         if (host.Metadata.RegistrationOf(replica.Id) is not { } registration) return;
 
         _isRepairing = true;
-        // The leader first: it has the most.
-        int[] others = [.. registration.Replicas.Where(id => id != replica.Id.BrokerId).OrderBy(id => id != registration.Leader)];
-        var attempt = new RepairAttempt(host.Repairs, replica, others, PendingTakeover is { } assign ? TermsOf(assign) : null);
+        // The leader is asked first, because it has the most records.
+        var otherBrokers = registration.Replicas
+            .Where(id => id != replica.Id.BrokerId)
+            .OrderBy(id => id != registration.Leader)
+            .ToArray();
+        var takeover = PendingTakeover is { } assign ? TermsOf(assign) : null;
+        var attempt = new RepairAttempt(host.Repairs, replica, otherBrokers, takeover);
         attempt.RunAsync().PipeTo(
             replica.Actor,
             success: () => new RepairEnded(replica, attempt.CaughtUpInEpoch, attempt.HasMetStartingPeer, null),
@@ -111,16 +117,24 @@ internal sealed class RepairScheduler(
             return assign;
         }
 
-        if (ended.HasMetStartingPeer && host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection) _waitingSinceMs = host.NowMs;
+        if (ended.HasMetStartingPeer)
+        {
+            ExtendWaitForStartingPeer();
+        }
+
         var isDone = PendingTakeover is null && !replica.Log.NeedsRepair;
         _failedAttempts = isDone ? 0 : _failedAttempts + 1;
-        if (_isFollowerPaused && (!replica.Log.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync))
+        if (_isFollowerPaused && CanResumeFollower())
         {
             _isFollowerPaused = false;
             follower.ResumeAfterRepair();
         }
 
-        if (!isDone) ScheduleRetry();
+        if (!isDone)
+        {
+            ScheduleRetry();
+        }
+
         return null;
     }
 
@@ -162,6 +176,16 @@ internal sealed class RepairScheduler(
         }
     }
 
+    private void ExtendWaitForStartingPeer()
+    {
+        if (host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection)
+        {
+            _waitingSinceMs = host.NowMs;
+        }
+    }
+
+    private bool CanResumeFollower() => !replica.Log.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync;
+
     private Takeover TermsOf(Assign assign) => new(
         assign.Registration.LeaderEpoch,
         assign.MinInSyncReplicas,
@@ -172,7 +196,8 @@ internal sealed class RepairScheduler(
     private void ScheduleRetry()
     {
         var maxBackoffMs = PendingTakeover is null ? MaxRepairBackoffMs : MaxTakeoverBackoffMs;
-        var backoffMs = Math.Min(FirstBackoffMs << Math.Min(_failedAttempts - 1, 16), maxBackoffMs);
+        var doublings = Math.Min(_failedAttempts - 1, MaxBackoffDoublings);
+        var backoffMs = Math.Min(FirstBackoffMs << doublings, maxBackoffMs);
         timers.StartSingleTimer(RepairDue.Instance, RepairDue.Instance, TimeSpan.FromMilliseconds(backoffMs));
     }
 }

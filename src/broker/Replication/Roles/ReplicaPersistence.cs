@@ -15,9 +15,13 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
 
     public void OnRecoveryCompleted()
     {
-        // Two replays do not describe this log, and the state then starts from the journal's head: an empty one, because the journal did not
-        // find the log, and one during which the last write of the previous actor arrived.
-        if (actor.LastSequenceNr > 0 && ReplicaFactJournal.HeadOf(replica.Log) == _headAtStart) Publish(_headAtStart);
+        // A replay does not describe this log if it was empty (the journal did not find the log), or if the previous
+        // actor's last write arrived during it. Nothing is published then, so the state starts from the journal's head.
+        var isReplayValid = actor.LastSequenceNr > 0 && ReplicaFactJournal.HeadOf(replica.Log) == _headAtStart;
+        if (isReplayValid)
+        {
+            Publish(_headAtStart);
+        }
     }
 
     /// <summary>Persists and applies an event, and then continues. No other command is handled meanwhile.</summary>

@@ -21,6 +21,9 @@ internal sealed class ReplicaRetention(
 
     private const long MaxTimerMs = int.MaxValue - 1;
 
+    /// <summary>The offset by which DeleteRecords asks to delete all records below the high watermark.</summary>
+    private const long UpToHighWatermark = -1;
+
     /// <summary>The request whose <see cref="ReplicaFact"/> is being persisted.</summary>
     private MoveLogStart? _persistingMove;
     private bool _isFlushingForStart;
@@ -33,7 +36,7 @@ internal sealed class ReplicaRetention(
 
     public void OnMoveLogStart(MoveLogStart move)
     {
-        var offset = move.Offset == -1 ? replica.HighWatermark : move.Offset;
+        var offset = move.Offset == UpToHighWatermark ? replica.HighWatermark : move.Offset;
         var error = CheckMove(offset);
         if (error != ErrorCode.None)
         {
@@ -47,8 +50,9 @@ internal sealed class ReplicaRetention(
         {
             FlushThenSend(move with { Offset = offset, FlushedEnd = replica.Log.LogEndOffset });
         }
-        else if (replica.Log.RecoveryPoint < move.FlushedEnd)
+        else if (move.FlushedEnd is { } flushedEnd && replica.Log.RecoveryPoint < flushedEnd)
         {
+            // The flush has failed.
             move.Reply.SetResult((ErrorCode.KafkaStorageError, -1));
         }
         else
@@ -97,16 +101,16 @@ internal sealed class ReplicaRetention(
 
     public void OnApplyRetention() => role.WithDisk("retention failed", () =>
     {
-        var deleted = replica.Log.DeleteExpiredSegments(replica.DeletableTo);
+        var deletedSegments = replica.Log.DeleteExpiredSegments(replica.DeletableTo);
         replica.Log.ExpireProducers();
         // Retention may have sealed a segment.
         host.Logs.FlushIfDue(replica.Log);
-        if (deleted == 0) return;
+        if (deletedSegments == 0) return;
         ScheduleFileDeletion();
         // An idle follower's fetches do not name the partition, and its leader may wait for this start.
         host.Fetchers.ReportLogStart(replica);
         role.WakeAll();
-        logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", replica.TopicPartition, deleted, replica.Log.LogStartOffset);
+        logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", replica.TopicPartition, deletedSegments, replica.Log.LogStartOffset);
     });
 
     public void OnDeleteFilesDue() => role.WithDisk("old segments cannot be deleted", () => replica.Log.DeleteFilesDue());
@@ -128,10 +132,11 @@ internal sealed class ReplicaRetention(
 
     private ErrorCode CheckMove(long offset)
     {
-        if (!role.IsLeader) return replica.CheckLeader(-1);
+        if (!role.IsLeader) return replica.CheckLeader(currentLeaderEpoch: -1);
         // The handler rejects the request with the reason, once its metadata and this replica agree.
         if (role.Mirror is not null) return ErrorCode.NotLeaderOrFollower;
-        return offset < 0 || offset > replica.HighWatermark ? ErrorCode.OffsetOutOfRange : ErrorCode.None;
+        if (offset < 0 || offset > replica.HighWatermark) return ErrorCode.OffsetOutOfRange;
+        return ErrorCode.None;
     }
 
     /// <summary>Flushes the log, then sends the actor the message. The recovery point shows whether the flush succeeded.</summary>
@@ -143,8 +148,15 @@ internal sealed class ReplicaRetention(
         if (error != ErrorCode.None) return;
         ScheduleFileDeletion();
         // Report the new start to the leader only when it is durable, so that no crash brings the deleted records back.
-        if (replica.Log.PersistedStartOffset >= logStartOffset) ReportDurableStart();
-        else persistence.PersistInBackground(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), ReportDurableStart);
+        if (replica.Log.PersistedStartOffset >= logStartOffset)
+        {
+            ReportDurableStart();
+        }
+        else
+        {
+            var startMoved = new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true);
+            persistence.PersistInBackground(startMoved, ReportDurableStart);
+        }
     }
 
     private void ReportDurableStart()

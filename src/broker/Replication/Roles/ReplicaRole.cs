@@ -145,7 +145,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
 
     public void CheckInvariants()
     {
-        Invariant.Check(IsLeader == Leader is not null);
+        Invariant.Check(IsLeader == (Leader is not null));
         Invariant.Check(IsLeader || acks.Count == 0);
         Invariant.Check(IsLeader || replica.SealedEpoch == Replica.NotSealed);
         Invariant.Check(Leader is null || Leader.LeaderEpoch == Epoch);
@@ -166,16 +166,16 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         State = state;
         replica.Leadership = new Leadership(leader, epoch, IsLeader, IsOffline);
         host.Directory.Add(replica);
-        // Before its first role, the replica could not be found and told.
+        // Before its first role, the replica was not in the directory, and so may have missed this message.
         if (replica.Log.IsInterrupted) replica.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
     }
 
-    private void EnterStopped(ErrorCode errorOfPending)
+    private void EnterStopped(ErrorCode pendingAppendsError)
     {
         State = ReplicaState.Stopped;
         replica.Leadership = Leadership.None;
         host.Directory.Remove(replica);
-        acks.FailAll(errorOfPending);
+        acks.FailAll(pendingAppendsError);
         WakeAll();
     }
 

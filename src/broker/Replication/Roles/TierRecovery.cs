@@ -17,9 +17,18 @@ internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRol
     /// <remarks>
     /// If other replicas are in sync with this empty replica, the partition really is empty. In leader epoch 0 there were no records to lose.
     /// </remarks>
-    public bool IsNeeded(PartitionRegistration registration) =>
-        !_hasStoreResponded && host.Tiers is not null && registration is { LeaderEpoch: > 0, Isr.Length: 1 }
-        && replica is { Log: { LogEndOffset: 0, Settings.RemoteStorageEnable: true }, History.Epochs.Latest: null };
+    public bool IsNeeded(PartitionRegistration registration)
+    {
+        if (_hasStoreResponded || host.Tiers is null)
+        {
+            return false;
+        }
+
+        var mayHaveLostRecords = registration is { LeaderEpoch: > 0, Isr.Length: 1 };
+        return mayHaveLostRecords
+            && replica.Log is { LogEndOffset: 0, Settings.RemoteStorageEnable: true }
+            && replica.History is { Epochs.Latest: null };
+    }
 
     public void Begin(Assign assign)
     {

@@ -56,8 +56,8 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     {
         lock (_gate)
         {
-            var present = Turn();
-            _present = (present.BeganAt, present.Bytes + bytes);
+            var current = Turn();
+            _present = (current.BeganAt, current.Bytes + bytes);
             _bytes += bytes;
         }
     }
@@ -67,38 +67,38 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     {
         var now = time.GetTimestamp();
         var bytes = _bytes;
-        var seconds = 0.0;
+        var waitSeconds = 0.0;
         foreach (var earliest in _past.Append(_present!.Value))
         {
             var age = time.GetElapsedTime(earliest.BeganAt, now).TotalSeconds;
-            if (bytes <= limit * Math.Max(age + seconds, window.TotalSeconds))
+            if (bytes <= limit * Math.Max(age + waitSeconds, window.TotalSeconds))
             {
-                return seconds;
+                return waitSeconds;
             }
 
-            var slowAt = (bytes / (double)limit) - age;
-            var goneAt = (window.TotalSeconds * windows) - age;
-            if (slowAt <= goneAt)
+            var secondsUntilAtLimit = (bytes / (double)limit) - age;
+            var secondsUntilExpiry = (window.TotalSeconds * windows) - age;
+            if (secondsUntilAtLimit <= secondsUntilExpiry)
             {
-                return slowAt;
+                return secondsUntilAtLimit;
             }
 
-            bytes = bytes - earliest.Bytes;
-            seconds = goneAt;
+            bytes -= earliest.Bytes;
+            waitSeconds = secondsUntilExpiry;
         }
 
-        return seconds;
+        return waitSeconds;
     }
 
     /// <summary>Starts a new window if the current one has ended, and drops expired windows.</summary>
     /// <returns>The current window.</returns>
     private (long BeganAt, long Bytes) Turn()
     {
-        var present = _present ?? (time.GetTimestamp(), 0);
-        if (time.GetElapsedTime(present.BeganAt) >= window)
+        var current = _present ?? (time.GetTimestamp(), 0);
+        if (time.GetElapsedTime(current.BeganAt) >= window)
         {
-            _past.Enqueue(present);
-            present = (time.GetTimestamp(), 0);
+            _past.Enqueue(current);
+            current = (time.GetTimestamp(), 0);
         }
 
         while (_past.TryPeek(out var earliest) && time.GetElapsedTime(earliest.BeganAt) >= window * windows)
@@ -106,6 +106,6 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
             _bytes -= _past.Dequeue().Bytes;
         }
 
-        return present;
+        return current;
     }
 }

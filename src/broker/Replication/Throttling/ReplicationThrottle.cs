@@ -17,6 +17,8 @@ public sealed class ReplicationThrottle
     private readonly int _brokerId;
     private readonly string _replicasSetting;
     private readonly string _rateSetting;
+
+    /// <summary>A null set stands for all partitions of its topic.</summary>
     private FrozenDictionary<string, FrozenSet<int>?> _throttled = FrozenDictionary<string, FrozenSet<int>?>.Empty;
 
     private ReplicationThrottle(int brokerId, ReplicationQuota quota, string replicasSetting, string rateSetting)
@@ -70,10 +72,24 @@ public sealed class ReplicationThrottle
     /// <summary>Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which means all.</summary>
     private FrozenSet<int>? ReplicasHere(string setting)
     {
-        var members = SettingDefinition.SplitList(setting);
-        return members.Contains("*")
-            ? null
-            : members.Select(member => member.Split(':').Select(number => int.Parse(number, CultureInfo.InvariantCulture)).ToArray())
-                .Where(pair => pair[1] == _brokerId).Select(pair => pair[0]).ToFrozenSet();
+        var entries = SettingDefinition.SplitList(setting);
+        if (entries.Contains("*"))
+        {
+            return null;
+        }
+
+        var partitions = new List<int>();
+        foreach (var entry in entries)
+        {
+            var numbers = Array.ConvertAll(entry.Split(':'), text => int.Parse(text, CultureInfo.InvariantCulture));
+            var partition = numbers[0];
+            var brokerId = numbers[1];
+            if (brokerId == _brokerId)
+            {
+                partitions.Add(partition);
+            }
+        }
+
+        return partitions.ToFrozenSet();
     }
 }

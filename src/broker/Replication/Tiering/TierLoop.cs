@@ -7,7 +7,7 @@ namespace Milena.Replication;
 
 /// <summary>Repeats one kind of tiered-storage work for a few partitions or topics at a time, and continues after any failure.</summary>
 /// <param name="nameOf">Names an item in log messages.</param>
-internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, string> nameOf, TimeProvider time, ILogger logger)
+internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Func<T, string> nameOf, TimeProvider time, ILogger logger)
     where T : notnull
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
@@ -38,15 +38,15 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
         }
     }
 
-    /// <param name="all">Returns the items of a round.</param>
+    /// <param name="getItems">Returns the items of a round.</param>
     /// <param name="work">Handles one item; returns true if there may be more to do at once.</param>
     /// <param name="interval">The pause between rounds, unless <see cref="WakeUp"/> is called.</param>
-    public Task RunAsync(Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
+    public Task RunAsync(Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
         SupervisedLoop.Restarts((error, _) => LogFailure("anything", error)).WithBackoff(PauseAfterFailure, PauseAfterFailure, time)
-            .RunAsync(() => RepeatAsync(all, work, interval, stopped), stopped);
+            .RunAsync(() => RepeatAsync(getItems, work, interval, stopped), stopped);
 
     private async Task RepeatAsync(
-        Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
+        Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
     {
         // Check the store when the node starts, not at the first copy, so that a wrong setting is reported at once.
         var probesStore = true;
@@ -59,7 +59,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
                 continue;
             }
 
-            var (hasMore, hasFailed) = await WorkAsync([.. all()], work, stopped).ConfigureAwait(false);
+            var (hasMore, hasFailed) = await WorkAsync([.. getItems()], work, stopped).ConfigureAwait(false);
             if (hasFailed || store.Failure is not null)
             {
                 await PauseAsync(PauseAfterFailure, stopped).ConfigureAwait(false);
@@ -67,8 +67,9 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
             else if (!hasMore)
             {
                 var pause = _failures.Values.Select(LeftOf).Append(interval()).Min();
-                await ((Task)_hurry.WaitAsync(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, stopped))
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                var timeout = pause > TimeSpan.Zero ? pause : TimeSpan.Zero;
+                Task woken = _hurry.WaitAsync(timeout, stopped);
+                await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             probesStore = store.Failure is not null;
@@ -76,49 +77,62 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
     }
 
     /// <returns>Whether there may be more to do at once, and whether the store has failed.</returns>
-    private async Task<(bool HasMore, bool HasFailed)> WorkAsync(List<T> all, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
+    private async Task<(bool HasMore, bool HasFailed)> WorkAsync(List<T> items, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
     {
-        foreach (var gone in _failures.Keys.Except(all))
+        foreach (var removedItem in _failures.Keys.Except(items))
         {
-            _failures.TryRemove(gone, out _);
+            _failures.TryRemove(removedItem, out _);
         }
 
         var hasMore = false;
         var hasFailed = false;
-        var due = all.Where(item => !_failures.TryGetValue(item, out var failure) || LeftOf(failure) <= TimeSpan.Zero);
+        var due = items.Where(item => !_failures.TryGetValue(item, out var failure) || LeftOf(failure) <= TimeSpan.Zero);
+        var options = new ParallelOptions { MaxDegreeOfParallelism = maxConcurrency, CancellationToken = stopped };
         // The loop throws only when the node stops.
-        await Parallel.ForEachAsync(
-            due, new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = stopped }, async (item, cancellation) =>
-            {
-                try
-                {
-                    if (await work(item, cancellation).ConfigureAwait(false))
-                    {
-                        Volatile.Write(ref hasMore, true);
-                    }
-
-                    _failures.TryRemove(item, out _);
-                }
-                catch (TierStoreException)
-                {
-                    // WatchedTierStore logs the failure, and the whole loop waits until the store works again.
-                    Volatile.Write(ref hasFailed, true);
-                }
-                catch (Exception e) when (!stopped.IsCancellationRequested)
-                {
-                    // A store can fail in any way, and this loop must outlive it.
-                    var pause = _failures.TryGetValue(item, out var last) ? last.Pause * 2 : PauseAfterFailure;
-                    _failures[item] = new Failure(time.GetTimestamp(), pause < MaxBackoff ? pause : MaxBackoff);
-                    LogFailure(nameOf(item), e);
-                }
-            }).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_isReported && !hasFailed && _failures.IsEmpty && !stopped.IsCancellationRequested)
+        await Parallel.ForEachAsync(due, options, ProcessItemAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var isHealthy = !hasFailed && _failures.IsEmpty;
+        if (_isReported && isHealthy && !stopped.IsCancellationRequested)
         {
             _isReported = false;
             ReplicationEvents.TierWorks(logger);
         }
 
         return (hasMore, hasFailed);
+
+        async ValueTask ProcessItemAsync(T item, CancellationToken cancellation)
+        {
+            try
+            {
+                if (await work(item, cancellation).ConfigureAwait(false))
+                {
+                    Volatile.Write(ref hasMore, true);
+                }
+
+                _failures.TryRemove(item, out _);
+            }
+            catch (TierStoreException)
+            {
+                // WatchedTierStore logs the failure, and the whole loop waits until the store works again.
+                Volatile.Write(ref hasFailed, true);
+            }
+            catch (Exception e) when (!stopped.IsCancellationRequested)
+            {
+                // A store can fail in any way, and this loop must outlive it.
+                BackOffItem(item);
+                LogFailure(nameOf(item), e);
+            }
+        }
+    }
+
+    private void BackOffItem(T item)
+    {
+        var pause = _failures.TryGetValue(item, out var last) ? last.Pause * 2 : PauseAfterFailure;
+        if (pause > MaxBackoff)
+        {
+            pause = MaxBackoff;
+        }
+
+        _failures[item] = new Failure(time.GetTimestamp(), pause);
     }
 
     private async Task<bool> WorksAsync(CancellationToken stopped)

@@ -109,10 +109,10 @@ public sealed class TierMaintenance : IDisposable
                 .WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return await replica.WhenAsync(IsListed, leaderEpoch, cancellation).ConfigureAwait(false);
+        return await replica.WhenAsync(CheckListedOrRelist, leaderEpoch, cancellation).ConfigureAwait(false);
 
-        // A list that was under way may lack the mark, so ask for another one until it is there.
-        bool IsListed()
+        // A listing that was already running may lack the new start's marker, so request listings until one has it.
+        bool CheckListedOrRelist()
         {
             var tier = replica.Tier;
             if (tier?.Knows(start) == true)
@@ -144,14 +144,28 @@ public sealed class TierMaintenance : IDisposable
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
         _running = Task.WhenAll(
-            Task.Run(() => _opening.RunAsync(
-                () => Led.Where(replica => replica.Tier is not { IsStale: false }).Concat(_replicas.All.Where(replica => replica.WaitsForStore)),
-                OpenAsync, () => _interval, _stopped.Token)),
-            Task.Run(() => _copying.RunAsync(
-                () => Led, ReconcileAsync,
-                () => Quotas.Copies.Pause is var pause && pause > TimeSpan.Zero && pause < _interval ? pause : _interval,
-                _stopped.Token)),
+            Task.Run(() => _opening.RunAsync(GetReplicasToList, OpenAsync, () => _interval, _stopped.Token)),
+            Task.Run(() => _copying.RunAsync(() => Led, ReconcileAsync, GetCopyInterval, _stopped.Token)),
             Task.Run(() => _deleting.RunAsync(() => _deleted.Keys, DeleteAsync, () => _interval, _stopped.Token)));
+    }
+
+    private IEnumerable<Replica> GetReplicasToList()
+    {
+        var withoutCurrentListing = Led.Where(replica => replica.Tier is not { IsStale: false });
+        var waitingForStore = _replicas.All.Where(replica => replica.WaitsForStore);
+        return withoutCurrentListing.Concat(waitingForStore);
+    }
+
+    /// <summary>Throttled copying continues as soon as the quota allows it.</summary>
+    private TimeSpan GetCopyInterval()
+    {
+        var quotaPause = Quotas.Copies.Pause;
+        if (quotaPause > TimeSpan.Zero && quotaPause < _interval)
+        {
+            return quotaPause;
+        }
+
+        return _interval;
     }
 
     private void OnLeadershipChanged(Replica replica)
@@ -207,11 +221,14 @@ public sealed class TierMaintenance : IDisposable
             }
 
             // The quota applies to whole segments, as in Kafka: a segment that exceeds it delays the next one.
-            bool copied;
+            var copied = false;
             try
             {
-                copied = !Quotas.Copies.IsExceeded
-                    && await tier.CopyNextAsync(replica.Log, replica.LastStableOffset, cancellation).ConfigureAwait(false);
+                if (!Quotas.Copies.IsExceeded)
+                {
+                    copied = await tier.CopyNextAsync(replica.Log, replica.LastStableOffset, cancellation)
+                        .ConfigureAwait(false);
+                }
             }
             catch (InvalidDataException) when (!_contact.IsLost)
             {
@@ -241,9 +258,9 @@ public sealed class TierMaintenance : IDisposable
             await Task.Delay(PauseForCopies, _time, cancellation).ConfigureAwait(false);
         }
 
-        var stored = await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
+        var storedObjects = await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
         await Parallel.ForEachAsync(
-            stored,
+            storedObjects,
             new ParallelOptions { MaxDegreeOfParallelism = DeletedAtOnce, CancellationToken = cancellation },
             async (storedObject, token) => await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
         _deleted.TryRemove(topicId, out _);

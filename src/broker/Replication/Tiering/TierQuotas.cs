@@ -20,8 +20,12 @@ internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
         Reads.BytesPerSecond = Number(configs, image, "remote.log.manager.fetch.max.bytes.per.second");
     }
 
-    private static ReplicationQuota Of(ConfigResolver configs, TimeProvider time, string windows, string seconds) =>
-        new(time, (int)Number(configs, MetadataImage.Empty, windows), TimeSpan.FromSeconds(Number(configs, MetadataImage.Empty, seconds)));
+    private static ReplicationQuota Of(ConfigResolver configs, TimeProvider time, string countSetting, string sizeSetting)
+    {
+        var windowCount = (int)Number(configs, MetadataImage.Empty, countSetting);
+        var windowSeconds = Number(configs, MetadataImage.Empty, sizeSetting);
+        return new(time, windowCount, TimeSpan.FromSeconds(windowSeconds));
+    }
 
     private static long Number(ConfigResolver configs, MetadataImage image, string name) =>
         long.Parse(configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);

@@ -25,26 +25,26 @@ internal sealed class BatchCleaner(
     /// <summary>The offset after the last expired tombstone or marker that was removed; 0 if none was.</summary>
     public long PurgedOffset { get; private set; }
 
-    /// <param name="keepsPlace">Keep the batch even if it has no records left.</param>
-    /// <param name="abortion">The aborted transaction that the batch ends, if any, for the transaction index.</param>
+    /// <param name="keepsIfEmpty">Keep the batch even if it has no records left.</param>
+    /// <param name="abortedTransaction">The aborted transaction that the batch ends, if any, for the transaction index.</param>
     /// <returns>The cleaned batch, valid until the next call; empty if the batch is removed.</returns>
     /// <exception cref="InvalidDataException">The records cannot be read.</exception>
-    public ReadOnlySpan<byte> Clean(in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
+    public ReadOnlySpan<byte> Clean(in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsIfEmpty, out AbortedTransaction? abortedTransaction)
     {
-        abortion = null;
-        if (header.RecordCount == 0) return WithoutRecords(header, keepsPlace);
-        if (header.IsControl) return CleanMarker(header, batch, keepsPlace, out abortion);
+        abortedTransaction = null;
+        if (header.RecordCount == 0) return WithoutRecords(header, keepsIfEmpty);
+        if (header.IsControl) return CleanMarker(header, batch, keepsIfEmpty, out abortedTransaction);
         transactions.OnRecords(header);
-        if (transactions.IsAborted(header)) return WithoutRecords(header, keepsPlace);
+        if (transactions.IsAborted(header)) return WithoutRecords(header, keepsIfEmpty);
         // Keep batches above the range of the map: their records may be newer than those in the map.
         if (header.BaseOffset > map.LatestOffset) return batch;
-        var section = batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return CleanRecords(header, batch, section, keepsPlace);
-        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var unpacked, out var reason))
+        var records = batch[RecordBatchHeader.Size..];
+        if (header.Codec == CompressionCodec.None) return CleanRecords(header, batch, records, keepsIfEmpty);
+        if (!Compression.TryDecompress(header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw new InvalidDataException(reason);
         }
-        using (unpacked) return CleanRecords(header, batch, unpacked!.Span, keepsPlace);
+        using (decompressed) return CleanRecords(header, batch, decompressed!.Span, keepsIfEmpty);
     }
 
     public void Dispose()
@@ -57,106 +57,146 @@ internal sealed class BatchCleaner(
         header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
 
     private ReadOnlySpan<byte> CleanMarker(
-        scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
+        scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsIfEmpty, out AbortedTransaction? abortedTransaction)
     {
-        abortion = null;
+        abortedTransaction = null;
         if (!EndTransactionMarker.TryRead(batch, out _)) return batch;
-        if (transactions.OnMarker(header, out abortion) || lastBatches.Contains(header)) return batch;
+        var hasTransactionRecords = transactions.OnMarker(header, out abortedTransaction);
+        if (hasTransactionRecords || lastBatches.Contains(header))
+        {
+            return batch;
+        }
+
         // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal. A marker may outlive later
         // tombstones, and a copy that has adopted their purged offset may hold records of the marker's transaction.
         if (MayPurge(header) && purgedBefore < purgesBelow)
         {
             PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);
-            return WithoutRecords(header, keepsPlace);
+            return WithoutRecords(header, keepsIfEmpty);
         }
         if (header.HasDeleteHorizon) return batch;
         CopyRecords(batch[RecordBatchHeader.Size..], header.BaseTimestamp - _horizon);
         return Write(header, header.RecordCount, header.MaxTimestamp, hasHorizon: true);
     }
 
-    private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> section, bool keepsPlace)
+    private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> records, bool keepsIfEmpty)
     {
-        var tombstonesStay = KeepsTombstones || !MayPurge(header);
-        var kept = 0;
-        var latest = (long)RecordBatchHeader.None;
-        var hasNewTombstone = false;
-        var from = 0;
-        var reader = new RecordReader(section);
+        var kept = FilterRecords(header, records);
+        if (kept.Count == 0)
+        {
+            return WithoutRecords(header, keepsIfEmpty);
+        }
+
+        var setsHorizon = kept.HasMappedTombstone && !KeepsTombstones && !header.HasDeleteHorizon;
+        if (kept.IsWholeBatch && !setsHorizon)
+        {
+            return batch;
+        }
+
+        if (setsHorizon)
+        {
+            // The kept records need a copy, because the shifted ones are written to the same buffer.
+            var source = kept.IsWholeBatch ? records : _records.Span.ToArray();
+            CopyRecords(source, header.BaseTimestamp - _horizon);
+        }
+
+        var maxTimestamp = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : kept.MaxTimestamp;
+        return Write(header, kept.Count, maxTimestamp, hasHorizon: header.HasDeleteHorizon || setsHorizon);
+    }
+
+    /// <summary>Copies the records that are kept to <see cref="_records"/>, unless all of them are kept.</summary>
+    private KeptRecords FilterRecords(in RecordBatchHeader header, ReadOnlySpan<byte> records)
+    {
+        var purgesTombstones = !KeepsTombstones && MayPurge(header);
+        var keptCount = 0;
+        var maxTimestamp = (long)RecordBatchHeader.None;
+        var hasMappedTombstone = false;
+        // Consecutive kept records are copied in one step. This is the position of the first one not yet copied.
+        var runStart = 0;
+        var reader = new RecordReader(records);
         _records.Clear();
-        for (var at = 0; reader.TryRead(out var record); at = reader.Position)
+        for (var recordStart = 0; reader.TryRead(out var record); recordStart = reader.Position)
         {
             var offset = header.BaseOffset + record.OffsetDelta;
             var isMapped = offset <= map.LatestOffset;
-            // Records without a key are removed. They were written before the topic became compacted.
-            var stays = !isMapped || (record.HasKey && offset >= map.OffsetOf(record.Key));
-            if (stays && isMapped && !record.HasValue && !tombstonesStay)
+            var isMappedTombstone = isMapped && !record.HasValue;
+            var isKept = !isMapped || IsLatestOfKey(record, offset);
+            if (isKept && isMappedTombstone && purgesTombstones)
             {
-                stays = false;
+                isKept = false;
                 PurgedOffset = Math.Max(PurgedOffset, offset + 1);
             }
 
-            if (stays)
+            if (!isKept)
             {
-                kept++;
-                latest = Math.Max(latest, header.BaseTimestamp + record.TimestampDelta);
-                hasNewTombstone |= isMapped && !record.HasValue;
+                _records.Append(records[runStart..recordStart]);
+                runStart = reader.Position;
+                continue;
             }
-            // Consecutive kept records are copied in one step.
-            if (!stays)
+
+            keptCount++;
+            maxTimestamp = Math.Max(maxTimestamp, header.BaseTimestamp + record.TimestampDelta);
+            hasMappedTombstone |= isMappedTombstone;
+            if (reader.AtEnd && runStart > 0)
             {
-                _records.Append(section[from..at]);
-                from = reader.Position;
-            }
-            else if (reader.AtEnd && from > 0)
-            {
-                _records.Append(section[from..]);
+                _records.Append(records[runStart..]);
             }
         }
-        if (reader.Failed) throw new InvalidDataException("a malformed record");
-        if (kept == 0) return WithoutRecords(header, keepsPlace);
-        var setsHorizon = hasNewTombstone && !KeepsTombstones && !header.HasDeleteHorizon;
-        var isWhole = from == 0;
-        if (isWhole && !setsHorizon) return batch;
-        if (setsHorizon) CopyRecords(isWhole ? section : _records.Span.ToArray(), header.BaseTimestamp - _horizon);
-        if (header.TimestampType == TimestampType.LogAppendTime) latest = header.MaxTimestamp;
-        return Write(header, kept, latest, header.HasDeleteHorizon || setsHorizon);
+
+        if (reader.Failed)
+        {
+            throw new InvalidDataException("a malformed record");
+        }
+
+        return new KeptRecords(keptCount, maxTimestamp, hasMappedTombstone, IsWholeBatch: runStart == 0);
     }
 
+    /// <summary>False for a record without a key, which was written before the topic became compacted.</summary>
+    private bool IsLatestOfKey(in RecordView record, long offset) => record.HasKey && offset >= map.OffsetOf(record.Key);
+
     /// <summary>Copies records and shifts their timestamp deltas, for a batch whose base timestamp changes.</summary>
-    private void CopyRecords(ReadOnlySpan<byte> section, long shift)
+    /// <remarks>
+    /// <code>
+    /// length          varint   rewritten
+    /// attributes      1 byte   copied
+    /// timestampDelta  varlong  rewritten
+    /// other fields             copied
+    /// </code>
+    /// </remarks>
+    private void CopyRecords(ReadOnlySpan<byte> records, long shiftMs)
     {
         _records.Clear();
-        var reader = new RecordReader(section);
+        var reader = new RecordReader(records);
         for (var start = 0; reader.TryRead(out var record); start = reader.Position)
         {
-            var at = start;
-            _ = Varint.TryReadInt32(section, ref at, out _);
-            var attributes = section[at++];
-            _ = Varint.TryReadInt64(section, ref at, out _);
-            var rest = section[at..reader.Position];
-            var delta = record.TimestampDelta + shift;
-            var length = 1 + Varint.SizeOfInt64(delta) + rest.Length;
+            var position = start;
+            _ = Varint.TryReadInt32(records, ref position, out _);
+            var attributes = records[position++];
+            _ = Varint.TryReadInt64(records, ref position, out _);
+            var otherFields = records[position..reader.Position];
+            var timestampDelta = record.TimestampDelta + shiftMs;
+            var length = 1 + Varint.SizeOfInt64(timestampDelta) + otherFields.Length;
             var destination = _records.Free(Varint.MaxBytes32 + length);
             var written = Varint.WriteInt32(destination, length);
             destination[written++] = attributes;
-            written += Varint.WriteInt64(destination[written..], delta);
+            written += Varint.WriteInt64(destination[written..], timestampDelta);
             _records.Advance(written);
-            _records.Append(rest);
+            _records.Append(otherFields);
         }
         if (reader.Failed) throw new InvalidDataException("a malformed record");
     }
 
-    private ReadOnlySpan<byte> WithoutRecords(scoped in RecordBatchHeader header, bool keepsPlace)
+    private ReadOnlySpan<byte> WithoutRecords(scoped in RecordBatchHeader header, bool keepsIfEmpty)
     {
-        var isLast = lastBatches.Contains(header);
-        if (isLast && !header.IsControl) transactions.OnRecords(header);
-        if (!isLast && !keepsPlace) return default;
+        var isLastOfProducer = lastBatches.Contains(header);
+        if (isLastOfProducer && !header.IsControl) transactions.OnRecords(header);
+        if (!isLastOfProducer && !keepsIfEmpty) return default;
         var empty = header with
         {
             Attributes = (short)(header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.DeleteHorizonBit)),
             BaseTimestamp = header.MaxTimestamp,
         };
-        if (!isLast)
+        if (!isLastOfProducer)
         {
             // This batch is kept only for its offsets. Clear its producer, because a transactional batch would keep its marker from being removed.
             empty = empty with
@@ -178,16 +218,26 @@ internal sealed class BatchCleaner(
         _output.Advance(RecordBatchHeader.Size);
         if (recordCount > 0) Compression.Compress(header.Codec, Compression.DefaultLevel(header.Codec), _records.Span, _output);
         var batch = _output.Span;
-        var written = header with
+        var newHeader = header with
         {
             BatchLength = batch.Length - RecordBatchHeader.LogOverhead,
-            Attributes = hasHorizon ? (short)(header.Attributes | RecordBatchHeader.DeleteHorizonBit) : header.Attributes,
-            BaseTimestamp = hasHorizon && !header.HasDeleteHorizon ? _horizon : header.BaseTimestamp,
             MaxTimestamp = maxTimestamp,
             RecordCount = recordCount,
         };
-        written.Write(batch);
+        if (hasHorizon && !header.HasDeleteHorizon)
+        {
+            newHeader = newHeader with
+            {
+                Attributes = (short)(header.Attributes | RecordBatchHeader.DeleteHorizonBit),
+                BaseTimestamp = _horizon,
+            };
+        }
+
+        newHeader.Write(batch);
         BinaryPrimitives.WriteUInt32BigEndian(batch[RecordBatchHeader.CrcAt..], RecordBatchHeader.ComputeCrc(batch));
         return batch;
     }
+
+    /// <param name="HasMappedTombstone">Whether a kept tombstone lies within the range of the offset map.</param>
+    private readonly record struct KeptRecords(int Count, long MaxTimestamp, bool HasMappedTombstone, bool IsWholeBatch);
 }

@@ -21,8 +21,8 @@ internal sealed class CleanedSegment : IDisposable
         _throttle = throttle;
         _pending.Clear();
         // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write to the same folder.
-        var mark = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";
-        Segment = new Segment(environment.Disk, first.Folder, baseOffset ?? first.BaseOffset, first.CreatedMs, mark);
+        var fileSuffix = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";
+        Segment = new Segment(environment.Disk, first.Folder, baseOffset ?? first.BaseOffset, first.CreatedMs, fileSuffix);
         Segment.ResetIndexes();
         Segment.Transactions.File.MakeEmptyAndWritable();
         Segment.File.SetLength(0);
@@ -42,7 +42,7 @@ internal sealed class CleanedSegment : IDisposable
         if (_pending.Length >= WriteBytes) WritePending();
     }
 
-    public void Append(AbortedTransaction abortion) => Segment.Transactions.Append(abortion);
+    public void Append(AbortedTransaction abortedTransaction) => Segment.Transactions.Append(abortedTransaction);
 
     /// <summary>Writes the buffer, seals the segment and makes it durable.</summary>
     public void Finish()

@@ -5,11 +5,15 @@ namespace Milena.Storage;
 /// <param name="stopping">Cancels a wait.</param>
 internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerSecond, CancellationToken stopping)
 {
+    /// <summary>Shorter waits are skipped: this is the resolution of the system's timer.</summary>
+    private const double MinWaitSeconds = 0.001;
+
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
 
-    // Byte counts since the start. _paid follows _taken at the allowed rate; a thread waits until the bytes taken before its own are paid.
+    // Byte counts since the start. The granted bytes follow the requested bytes at the allowed rate. A thread waits until
+    // all bytes requested before its own are granted.
     private double _taken;
     private double _paid;
     private long _paidAt = clock.GetTimestamp();
@@ -18,36 +22,41 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
     /// <exception cref="OperationCanceledException">The cleaner stops.</exception>
     public void Take(int bytes)
     {
-        double due;
+        double earlierBytes;
         lock (_lock)
         {
-            due = _taken;
+            earlierBytes = _taken;
             _taken += bytes;
         }
         while (true)
         {
             stopping.ThrowIfCancellationRequested();
-            if (WaitFor(due) is not { } wait) return;
-            using var over = new CancellationTokenSource(wait, clock);
-            WaitHandle.WaitAny([over.Token.WaitHandle, stopping.WaitHandle]);
+            var nextWait = WaitFor(earlierBytes);
+            if (nextWait is not { } wait)
+            {
+                return;
+            }
+
+            using var timeout = new CancellationTokenSource(wait, clock);
+            WaitHandle.WaitAny([timeout.Token.WaitHandle, stopping.WaitHandle]);
         }
     }
 
-    /// <returns>How long to wait; null if all earlier bytes are paid for.</returns>
-    private TimeSpan? WaitFor(double due)
+    /// <returns>How long to wait; null if all earlier bytes are granted.</returns>
+    private TimeSpan? WaitFor(double earlierBytes)
     {
         var rate = bytesPerSecond();
         lock (_lock)
         {
             var now = clock.GetTimestamp();
-            _paid = Math.Min(_taken, _paid + (clock.GetElapsedTime(_paidAt, now).TotalSeconds * Math.Max(0, rate)));
+            var elapsedSeconds = clock.GetElapsedTime(_paidAt, now).TotalSeconds;
+            _paid = Math.Min(_taken, _paid + (elapsedSeconds * Math.Max(0, rate)));
             _paidAt = now;
-            if (_paid >= due) return null;
-            var seconds = (due - _paid) / rate;
+            if (_paid >= earlierBytes) return null;
+            var seconds = (earlierBytes - _paid) / rate;
             if (seconds >= MaxWait.TotalSeconds) return MaxWait;
-            // Skip waits below 1 ms, the resolution of the system's timer.
-            if (seconds >= 0.001) return TimeSpan.FromSeconds(seconds);
-            _paid = due;
+            if (seconds >= MinWaitSeconds) return TimeSpan.FromSeconds(seconds);
+            _paid = earlierBytes;
             return null;
         }
     }

@@ -27,15 +27,15 @@ internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborte
     }
 
     /// <summary>Notes the marker that ends a transaction.</summary>
-    /// <param name="abortion">The entry for the transaction index, if the transaction was aborted and still had records; otherwise null.</param>
+    /// <param name="abortedTransaction">The entry for the transaction index, if the transaction was aborted and still had records; otherwise null.</param>
     /// <returns>False when the log holds no record of the transaction any more.</returns>
-    public bool OnMarker(in RecordBatchHeader header, out AbortedTransaction? abortion)
+    public bool OnMarker(in RecordBatchHeader header, out AbortedTransaction? abortedTransaction)
     {
-        abortion = null;
+        abortedTransaction = null;
         if (!_withRecords.Remove(header.ProducerId)) return false;
         foreach (var transaction in _aborted[header.ProducerId])
         {
-            if (transaction.LastOffset == header.BaseOffset) abortion = transaction;
+            if (transaction.LastOffset == header.BaseOffset) abortedTransaction = transaction;
         }
         return true;
     }

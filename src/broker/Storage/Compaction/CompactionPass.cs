@@ -50,15 +50,24 @@ internal sealed class CompactionPass(
         {
             KeepsTombstones = log.Settings.KeyIndex,
         };
-        ReadOnlySpan<Segment> left = log.Segments.SealedBelow(until);
-        while (left.Length > 0)
+        ReadOnlySpan<Segment> remaining = log.Segments.SealedBelow(until);
+        while (remaining.Length > 0)
         {
-            if (CleanSome(left, cleaner) is not (var done and > 0)) return null;
-            left = left[done..];
+            var replacedCount = CleanSome(remaining, cleaner);
+            if (replacedCount == 0)
+            {
+                return null;
+            }
+
+            remaining = remaining[replacedCount..];
         }
-        return log.Compaction.TryAdvanceCleanedOffset(until, cleanable.Truncations)
-            ? new CleaningReport(until, _bytesBefore, _bytesAfter, until == cleanable.DirtyUntil)
-            : null;
+
+        if (!log.Compaction.TryAdvanceCleanedOffset(until, cleanable.Truncations))
+        {
+            return null;
+        }
+
+        return new CleaningReport(until, _bytesBefore, _bytesAfter, IsWhole: until == cleanable.DirtyUntil);
     }
 
     public void Dispose() => _written.Dispose();
@@ -71,10 +80,22 @@ internal sealed class CompactionPass(
     {
         foreach (var segment in log.Segments.SealedBelow(cleanable.DirtyUntil))
         {
-            if (log.NextSegmentBase(segment.BaseOffset) <= cleanable.DirtyFrom) continue;
+            if (log.NextSegmentBase(segment.BaseOffset) is { } segmentEnd && segmentEnd <= cleanable.DirtyFrom)
+            {
+                continue;
+            }
+
             var hasCapacity = true;
-            if (!TryRead(segment, cleanable.DirtyFrom, batches => hasCapacity = AddTo(map, batches, transactions))) return false;
-            if (!hasCapacity) return true;
+            var wasRead = TryRead(segment, cleanable.DirtyFrom, batches => hasCapacity = AddTo(map, batches, transactions));
+            if (!wasRead)
+            {
+                return false;
+            }
+
+            if (!hasCapacity)
+            {
+                return true;
+            }
         }
         // The last offsets may have no records any more.
         map.LatestOffset = cleanable.DirtyUntil - 1;
@@ -90,7 +111,12 @@ internal sealed class CompactionPass(
             if (header.BaseOffset >= cleanable.DirtyUntil) break;
             if (header.LastOffset < cleanable.DirtyFrom) continue;
             // Aborted records do not replace earlier records of their keys.
-            if (!header.IsControl && !transactions.IsAborted(header) && !TryAdd(map, header, batches)) return false;
+            var replacesRecords = !header.IsControl && !transactions.IsAborted(header);
+            if (replacesRecords && !TryAdd(map, header, batches))
+            {
+                return false;
+            }
+
             map.LatestOffset = header.LastOffset;
         }
         return true;
@@ -98,18 +124,18 @@ internal sealed class CompactionPass(
 
     private bool TryAdd(OffsetMap map, in RecordBatchHeader header, BatchReader batches)
     {
-        var section = batches.Batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return TryAdd(map, header, section, batches);
-        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var unpacked, out var reason))
+        var records = batches.Batch[RecordBatchHeader.Size..];
+        if (header.Codec == CompressionCodec.None) return TryAdd(map, header, records, batches);
+        if (!Compression.TryDecompress(header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw Unreadable(batches, $"a batch that cannot be unpacked ({reason})");
         }
-        using (unpacked) return TryAdd(map, header, unpacked!.Span, batches);
+        using (decompressed) return TryAdd(map, header, decompressed!.Span, batches);
     }
 
-    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> section, BatchReader batches)
+    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> records, BatchReader batches)
     {
-        var reader = new RecordReader(section);
+        var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
@@ -135,18 +161,19 @@ internal sealed class CompactionPass(
             throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
         using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _written, throttle);
         var count = 0;
-        var before = 0L;
+        var bytesBefore = 0L;
         do
         {
-            var segment = segments[count++];
-            before += segment.Size;
+            var segment = segments[count];
+            count++;
+            bytesBefore += segment.Size;
             if (!TryRead(segment, segment.BaseOffset, batches => Clean(batches, cleaned, cleaner))) return 0;
         }
         while (count < segments.Length && Fits(segments[count], cleaned, capacity));
         cleaned.Finish();
         log.Compaction.Purged.Raise(cleaner.PurgedOffset);
         if (!log.Compaction.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations)) return 0;
-        _bytesBefore += before;
+        _bytesBefore += bytesBefore;
         _bytesAfter += cleaned.Size;
         return count;
     }
@@ -156,28 +183,41 @@ internal sealed class CompactionPass(
         while (batches.MoveNext())
         {
             ReadOnlySpan<byte> batch;
-            AbortedTransaction? abortion;
+            AbortedTransaction? abortedTransaction;
             try
             {
                 // Two kinds of batch are kept even if empty. The last batch of a segment: recovery would mistake a gap before the next segment for
                 // lost records. The first batch of a leader epoch: followers and recovery learn from it where the previous epoch ended.
-                var keepsPlace = batches.IsLast || _epochStarts.Contains(batches.Header.BaseOffset);
-                batch = cleaner.Clean(batches.Header, batches.Batch, keepsPlace, out abortion);
+                var keepsIfEmpty = batches.IsLast || _epochStarts.Contains(batches.Header.BaseOffset);
+                batch = cleaner.Clean(batches.Header, batches.Batch, keepsIfEmpty, out abortedTransaction);
             }
             catch (InvalidDataException error)
             {
                 throw Unreadable(batches, $"a batch that cannot be read ({error.Message})");
             }
             if (!batch.IsEmpty) cleaned.Append(batch);
-            if (abortion is { } ended) cleaned.Append(ended);
+            if (abortedTransaction is { } indexEntry) cleaned.Append(indexEntry);
         }
     }
 
-    private bool Fits(Segment segment, CleanedSegment cleaned, long capacity) =>
-        (long)cleaned.Size + segment.Size <= Math.Min(log.Settings.SegmentBytes, capacity)
-        && log.NextSegmentBase(segment.BaseOffset) is { } end && cleaned.Segment.CanHold(end - 1)
-        && cleaned.Segment.Offsets.Count + segment.Offsets.Count < log.Settings.SegmentIndexBytes / OffsetIndex.EntryBytes
-        && cleaned.Segment.Times.Count + segment.Times.Count < (log.Settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1;
+    private bool Fits(Segment segment, CleanedSegment cleaned, long capacity)
+    {
+        var mergedBytes = (long)cleaned.Size + segment.Size;
+        if (mergedBytes > Math.Min(log.Settings.SegmentBytes, capacity))
+        {
+            return false;
+        }
+
+        if (log.NextSegmentBase(segment.BaseOffset) is not { } endOffset || !cleaned.Segment.CanHold(endOffset - 1))
+        {
+            return false;
+        }
+
+        var maxOffsetEntries = log.Settings.SegmentIndexBytes / OffsetIndex.EntryBytes;
+        var maxTimeEntries = (log.Settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1;
+        return cleaned.Segment.Offsets.Count + segment.Offsets.Count < maxOffsetEntries
+            && cleaned.Segment.Times.Count + segment.Times.Count < maxTimeEntries;
+    }
 
     /// <returns>False if the log has deleted or truncated the segment.</returns>
     private bool TryRead(Segment segment, long fromOffset, Action<BatchReader> action)
