@@ -15,28 +15,62 @@ internal static class AuditedNames
     /// <returns>Empty for requests whose resources have names of their own.</returns>
     public static IEnumerable<string> Of(IRequestMessage? request) => request switch
     {
-        AlterUserScramCredentialsRequest users => users.Deletions.Select(deletion => deletion.Name)
-            .Concat(users.Upsertions.Select(upsertion => upsertion.Name))
-            .Distinct(StringComparer.Ordinal)
-            .Select(name => $"User:{name}"),
-        AlterClientQuotasRequest quotas =>
-            quotas.Entries.Select(entry => string.Join(", ", entry.Entity.Select(part => $"{part.EntityType} {part.EntityName ?? "<default>"}"))),
-        CreateAclsRequest rules => rules.Creations.Select(creation =>
-            Rule(creation.PermissionType, creation.Principal, creation.Operation, creation.ResourcePatternType, creation.ResourceType,
-                creation.ResourceName, creation.Host)),
-        DeleteAclsRequest rules => rules.Filters.Select(filter =>
-            Rule(
-                filter.PermissionType, filter.PrincipalFilter, filter.Operation, filter.PatternTypeFilter, filter.ResourceTypeFilter,
-                filter.ResourceNameFilter,
-                filter.HostFilter)),
-        AlterMirrorRequest mirror =>
-            mirror.Topics.Select(topic => $"topic '{topic.Name}'").Prepend($"{(Wire.MirrorAction)mirror.Action} mirror '{mirror.Mirror}'"),
+        AlterUserScramCredentialsRequest users => FormatUsers(users),
+        AlterClientQuotasRequest quotas => FormatQuotaEntities(quotas),
+        CreateAclsRequest acls => FormatAclCreations(acls),
+        DeleteAclsRequest acls => FormatAclFilters(acls),
+        AlterMirrorRequest mirror => FormatMirrorChange(mirror),
         _ => [],
     };
 
-    private static string Rule(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host) =>
-        $"{Word((RulePermission)permission)} {principal ?? "Any"} {Word((Operation)operation)} on {Word((RulePattern)pattern)} "
-            + $"{Word((ResourceType)type)} {(name is null ? "Any" : $"'{name}'")} from {host ?? "Any"}";
+    private static IEnumerable<string> FormatUsers(AlterUserScramCredentialsRequest request)
+    {
+        var deletedUsers = request.Deletions.Select(deletion => deletion.Name);
+        var upsertedUsers = request.Upsertions.Select(upsertion => upsertion.Name);
+        return deletedUsers.Concat(upsertedUsers).Distinct(StringComparer.Ordinal).Select(name => $"User:{name}");
+    }
+
+    private static IEnumerable<string> FormatQuotaEntities(AlterClientQuotasRequest request)
+    {
+        return request.Entries.Select(entry =>
+        {
+            var components = entry.Entity.Select(part => $"{part.EntityType} {part.EntityName ?? "<default>"}");
+            return string.Join(", ", components);
+        });
+    }
+
+    private static IEnumerable<string> FormatAclCreations(CreateAclsRequest request) =>
+        request.Creations.Select(creation => Rule(
+            creation.PermissionType,
+            creation.Principal,
+            creation.Operation,
+            creation.ResourcePatternType,
+            creation.ResourceType,
+            creation.ResourceName,
+            creation.Host));
+
+    private static IEnumerable<string> FormatAclFilters(DeleteAclsRequest request) =>
+        request.Filters.Select(filter => Rule(
+            filter.PermissionType,
+            filter.PrincipalFilter,
+            filter.Operation,
+            filter.PatternTypeFilter,
+            filter.ResourceTypeFilter,
+            filter.ResourceNameFilter,
+            filter.HostFilter));
+
+    private static IEnumerable<string> FormatMirrorChange(AlterMirrorRequest request)
+    {
+        var topics = request.Topics.Select(topic => $"topic '{topic.Name}'");
+        return topics.Prepend($"{(Wire.MirrorAction)request.Action} mirror '{request.Mirror}'");
+    }
+
+    private static string Rule(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host)
+    {
+        var resourceName = name is null ? "Any" : $"'{name}'";
+        return $"{Word((RulePermission)permission)} {principal ?? "Any"} {Word((Operation)operation)} "
+            + $"on {Word((RulePattern)pattern)} {Word((ResourceType)type)} {resourceName} from {host ?? "Any"}";
+    }
 
     private static string Word<T>(T value)
         where T : struct, Enum => Convert.ToSByte(value, null) == Any ? "Any" : value.ToString();

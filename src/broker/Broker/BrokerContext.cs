@@ -81,8 +81,15 @@ public sealed record BrokerContext(
     internal int? FindFetchAllowance(RequestContext client) => Quotas.FindFetchAllowance(client.Connection.Principal, client.ClientId);
 
     /// <summary>The address at which clients of a listener reach a broker; null if the broker is unknown, fenced or lacks that listener.</summary>
-    public BrokerEndPoint? EndPointOf(int brokerId, string listenerName) =>
-        Image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced ? broker.EndPoint(listenerName) : null;
+    public BrokerEndPoint? EndPointOf(int brokerId, string listenerName)
+    {
+        if (!Image.Brokers.TryGetValue(brokerId, out var broker) || broker.Fenced)
+        {
+            return null;
+        }
+
+        return broker.EndPoint(listenerName);
+    }
 
     /// <summary>Sets the topic name from the topic id, if the request carries an id. Otherwise the name stays as it is.</summary>
     public ErrorCode ResolveTopic(ref string name, Guid topicId)
@@ -108,35 +115,60 @@ public sealed record BrokerContext(
     public async Task WhenLeadingAsync(IEnumerable<string> topics)
     {
         var image = Image;
-        var led = topics.Select(image.FindTopic).OfType<TopicImage>()
-            .SelectMany(topic => topic.Partitions.Select((partition, index) => (partition.Leader, Partition: (topic.Id, index))))
-            .Where(entry => entry.Leader == BrokerId)
-            .Select(entry => entry.Partition)
-            .ToList();
-        if (!led.TrueForAll(entry => Replicas.Directory.IsLeading(entry.Id, entry.index)))
+        var ledPartitions = new List<(Guid TopicId, int Partition)>();
+        foreach (var topic in topics.Select(image.FindTopic).OfType<TopicImage>())
         {
-            await Replicas.Directory.WhenLeadingAsync(led, MaxLeaderWait, Time);
+            for (var partition = 0; partition < topic.Partitions.Length; partition++)
+            {
+                if (topic.Partitions[partition].Leader == BrokerId)
+                {
+                    ledPartitions.Add((topic.Id, partition));
+                }
+            }
+        }
+
+        if (!ledPartitions.TrueForAll(entry => Replicas.Directory.IsLeading(entry.TopicId, entry.Partition)))
+        {
+            await Replicas.Directory.WhenLeadingAsync(ledPartitions, MaxLeaderWait, Time);
         }
     }
 
     /// <summary>
     /// Whether the local replica, which was not the leader a moment ago, leads the partition by now or is about to, according to the metadata.
     /// </summary>
-    public bool IsAboutToLead(Guid topicId, int partition) =>
-        Image.FindTopic(topicId)?.Find(partition) is { } registration
-        && registration.Leader == BrokerId
-        && (Replicas.Directory.Find(topicId, partition) is not { Leadership: { IsLeader: false } leadership }
-            || leadership.Epoch < registration.LeaderEpoch
-            || (leadership is { Leader: PartitionRegistration.NoLeader, IsOffline: false } && leadership.Epoch == registration.LeaderEpoch));
+    public bool IsAboutToLead(Guid topicId, int partition)
+    {
+        if (Image.FindTopic(topicId)?.Find(partition) is not { } registration || registration.Leader != BrokerId)
+        {
+            return false;
+        }
+
+        if (Replicas.Directory.Find(topicId, partition) is not { Leadership: { IsLeader: false } leadership })
+        {
+            // The replica is still starting, or has become the leader meanwhile.
+            return true;
+        }
+
+        if (leadership.Epoch < registration.LeaderEpoch)
+        {
+            return true;
+        }
+
+        var isOnlineWithoutLeader = leadership is { Leader: PartitionRegistration.NoLeader, IsOffline: false };
+        return isOnlineWithoutLeader && leadership.Epoch == registration.LeaderEpoch;
+    }
 
     /// <summary>The replica that must respond for a partition, or why there is none.</summary>
     /// <param name="anyReplica">True if a follower may respond too.</param>
     public ErrorCode FindLeader(TopicPartition partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
     {
         replica = null;
-        return Image.FindTopic(partition.Topic) is { } topic
-            ? FindLeader(topic.Id, partition.Partition, currentLeaderEpoch, out replica, anyReplica)
-            : ErrorCode.UnknownTopicOrPartition;
+        if (Image.FindTopic(partition.Topic) is not { } topic)
+        {
+            return ErrorCode.UnknownTopicOrPartition;
+        }
+
+        return FindLeader(topic.Id, partition.Partition, currentLeaderEpoch, out replica, anyReplica);
     }
 
     /// <inheritdoc cref="FindLeader(TopicPartition, int, out Replica?, bool)"/>
@@ -148,7 +180,12 @@ public sealed record BrokerContext(
             return anyReplica ? replica.CheckReplica(currentLeaderEpoch) : replica.CheckLeader(currentLeaderEpoch);
         }
 
+        if (Image.FindTopic(topicId)?.Find(partition) is null)
+        {
+            return ErrorCode.UnknownTopicOrPartition;
+        }
+
         // Known to the cluster, but not here: either another broker leads it, or its replica is still starting.
-        return Image.FindTopic(topicId)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.NotLeaderOrFollower;
+        return ErrorCode.NotLeaderOrFollower;
     }
 }

@@ -18,15 +18,15 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
             return new FetchCompressedResponse { ErrorCode = ErrorCode.InvalidRequest };
         }
 
-        var inner = new RequestContext(context.Connection, (short)ApiKey.Fetch, request.FetchVersion, context.CorrelationId, context.ClientId)
+        var fetchContext = new RequestContext(context.Connection, (short)ApiKey.Fetch, request.FetchVersion, context.CorrelationId, context.ClientId)
         {
             Authorizer = context.Authorizer,
             Audit = context.Audit,
             Message = fetch,
             ServiceRefused = context.ServiceRefused,
         };
-        using var response = (FetchResponse)(await fetches.HandleAsync(inner, (IRequestMessage)fetch))!;
-        context.CloseReason = inner.CloseReason;
+        using var response = (FetchResponse)(await fetches.HandleAsync(fetchContext, (IRequestMessage)fetch))!;
+        context.CloseReason = fetchContext.CloseReason;
         return Compress(response, request.FetchVersion);
     }
 
@@ -34,22 +34,25 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
     {
         var reader = new ProtocolReader(request.Fetch);
         var version = request.FetchVersion;
-        return version >= fetches.Versions.Min && version <= fetches.Versions.Max && FetchRequest.TryRead(ref reader, version, out var fetch)
-            ? fetch
-            : null;
+        if (version < fetches.Versions.Min || version > fetches.Versions.Max)
+        {
+            return null;
+        }
+
+        return FetchRequest.TryRead(ref reader, version, out var fetch) ? fetch : null;
     }
 
     private static FetchCompressedResponse Compress(FetchResponse response, short version)
     {
-        using var plain = new MessageBuffer();
-        var writer = new ProtocolWriter(plain);
+        using var uncompressed = new MessageBuffer();
+        var writer = new ProtocolWriter(uncompressed);
         response.Write(ref writer, version);
-        using var packed = new PooledBytes(plain.TotalLength / 4);
-        Compression.Compress(CompressionCodec.Zstd, FastestLevel, plain.ToArray(), packed);
+        using var compressed = new PooledBytes(uncompressed.TotalLength / 4);
+        Compression.Compress(CompressionCodec.Zstd, FastestLevel, uncompressed.ToArray(), compressed);
         return new FetchCompressedResponse
         {
             RecordBytes = response.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
-            Fetch = packed.Span.ToArray(),
+            Fetch = compressed.Span.ToArray(),
         };
     }
 }

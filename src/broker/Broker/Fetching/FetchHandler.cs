@@ -18,6 +18,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     private const short LeaderHintVersion = 12;
     private const short TopicIdVersion = 13;
     private const short NodeEndpointsVersion = 16;
+    private const sbyte ReadCommittedLevel = 1;
 
     private readonly bool _selectsByRack = !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
     private readonly FetchReader _reader = new(broker);
@@ -38,11 +39,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         }
 
         var limits = LimitsOf(context, request, follower, plan);
-        IFetchScope scope = plan.Ready is { } ready ? new ChangedPartitions(ready) : new NamedPartitions(plan.Partitions, _reader, limits);
+        var scope = CreateScope(plan, limits);
         var hasPartitions = plan.Ready is not null || plan.Partitions.Count > 0;
         var maxWait = hasPartitions ? TimeSpan.FromMilliseconds(request.MaxWaitMs) : TimeSpan.Zero;
         scope.BeginRead();
-        if (ReadIfDue(plan, ApplyQuota(limits), scope, new Attempt(maxWait, IsFirst: true, IsHurried: false), out _) is not { } result)
+        var firstAttempt = new Attempt(maxWait, IsFirst: true, IsHurried: false);
+        var result = ReadIfDue(plan, ApplyQuota(limits), scope, firstAttempt, out _);
+        if (result is null)
         {
             return WaitAsync(plan, limits, scope, maxWait);
         }
@@ -51,6 +54,16 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         {
             return ResponseTo(Respond(plan, limits, result));
         }
+    }
+
+    private IFetchScope CreateScope(in FetchPlan plan, in FetchLimits limits)
+    {
+        if (plan.Ready is { } ready)
+        {
+            return new ChangedPartitions(ready);
+        }
+
+        return new NamedPartitions(plan.Partitions, _reader, limits);
     }
 
     /// <summary>
@@ -65,11 +78,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     {
         var maxBytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var anyReplica = context.ApiVersion >= AnyReplicaVersion;
-        return new FetchLimits(context, Math.Min(request.MinBytes, maxBytes), maxBytes, ReadCommitted: request.IsolationLevel == 1, follower)
+        var prefersRack = anyReplica && request.RackId.Length > 0 && _selectsByRack;
+        var isReadCommitted = request.IsolationLevel == ReadCommittedLevel;
+        return new FetchLimits(context, Math.Min(request.MinBytes, maxBytes), maxBytes, isReadCommitted, follower)
         {
             Ready = plan.Ready,
             AnyReplica = anyReplica,
-            Rack = anyReplica && request.RackId.Length > 0 && _selectsByRack ? request.RackId : null,
+            Rack = prefersRack ? request.RackId : null,
         };
     }
 
@@ -123,28 +138,38 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     }
 
     /// <summary>Whether the result has enough bytes, or something that makes waiting for more useless.</summary>
-    private static bool IsSatisfied(in FetchPlan plan, in FetchLimits limits, FetchReadResult result) =>
-        result.Bytes + result.WithheldBytes >= limits.MinBytes || result.HasErrors || result.HasPreferredReplica || result.HasTiered
-        || result.HasLaterSegment || (result.HasNewOffsets && plan.SessionId != 0);
+    private static bool IsSatisfied(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)
+    {
+        var hasEnoughBytes = result.Bytes + result.WithheldBytes >= limits.MinBytes;
+        var cannotGrow = result.HasTiered || result.HasLaterSegment;
+        var hasNewSessionOffsets = result.HasNewOffsets && plan.SessionId != 0;
+        var isUrgent = result.HasErrors || result.HasPreferredReplica || hasNewSessionOffsets;
+        return hasEnoughBytes || cannotGrow || isUrgent;
+    }
 
     private static Wait NextWait(in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
     {
-        var time = attempt.Remaining;
+        var waitTime = attempt.Remaining;
         var endsOnChange = true;
         // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries its fetches thousands of
         // times.
         if (attempt.IsHurried || IsSatisfied(plan, limits, result))
         {
-            time = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
+            waitTime = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
         }
 
         // Wake up early when a throttle may release records, but not during a gathering pause, which ends in a response anyway.
-        if (endsOnChange && result.ThrottleTime < time)
+        if (endsOnChange && result.ThrottleTime < waitTime)
         {
-            time = result.ThrottleTime;
+            waitTime = result.ThrottleTime;
         }
 
-        return new Wait(time < attempt.Remaining ? time : attempt.Remaining, endsOnChange);
+        if (waitTime > attempt.Remaining)
+        {
+            waitTime = attempt.Remaining;
+        }
+
+        return new Wait(waitTime, endsOnChange);
     }
 
     private async ValueTask<IResponseMessage?> WaitAsync(FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
@@ -152,25 +177,34 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         var started = broker.Time.GetTimestamp();
         using var ownedScope = scope;
         var connection = limits.Client.Connection;
-        var hurriesBefore = connection.WakeCount;
-        using var hurry = connection.OnWake(scope.Changed.Wake);
+        var initialWakeCount = connection.WakeCount;
+        using var wakeSubscription = connection.OnWake(scope.Changed.Wake);
         scope.Subscribe();
         while (true)
         {
             scope.BeginRead();
-            var remaining = connection.Closed.IsCancellationRequested ? TimeSpan.Zero : maxWait - broker.Time.GetElapsedTime(started);
-            var attempt = new Attempt(remaining, IsFirst: false, IsHurried: connection.WakeCount != hurriesBefore);
+            var isClosed = connection.Closed.IsCancellationRequested;
+            var remaining = isClosed ? TimeSpan.Zero : maxWait - broker.Time.GetElapsedTime(started);
+            var attempt = new Attempt(remaining, IsFirst: false, IsHurried: connection.WakeCount != initialWakeCount);
             if (ReadIfDue(plan, ApplyQuota(limits), scope, attempt, out var wait) is { } result)
             {
                 return Respond(plan, limits, result);
             }
 
-            var woken = wait.EndsOnChange
-                ? scope.Changed.WaitAsync(wait.Time, broker.Time, connection.Closed)
-                : Task.Delay(wait.Time, broker.Time, connection.Closed);
+            var woken = WaitForNextAttemptAsync(scope, wait, connection.Closed);
             // A timeout and a closed connection only end the wait: the next round checks for both.
             await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
+    }
+
+    private Task WaitForNextAttemptAsync(IFetchScope scope, Wait wait, CancellationToken connectionClosed)
+    {
+        if (wait.EndsOnChange)
+        {
+            return scope.Changed.WaitAsync(wait.Time, broker.Time, connectionClosed);
+        }
+
+        return Task.Delay(wait.Time, broker.Time, connectionClosed);
     }
 
     private FetchResponse Respond(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)
@@ -194,7 +228,10 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         plan.Ready?.Gathering.OnResponse(result.Bytes);
         if (plan is { Incremental: true, Ready: null } && result.Bytes > 0)
         {
-            sessions.ServedRecords(plan.SessionId, result.Partitions.Where(read => !read.Data.Records.IsEmpty).Select(read => read.State));
+            var servedPartitions = result.Partitions
+                .Where(read => !read.Data.Records.IsEmpty)
+                .Select(read => read.State);
+            sessions.ServedRecords(plan.SessionId, servedPartitions);
         }
 
         return response;
@@ -214,7 +251,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             data.CurrentLeader = new();
         }
 
-        if (data.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch && data.CurrentLeader.LeaderId >= 0)
+        var isLeaderStale = data.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch;
+        if (isLeaderStale && data.CurrentLeader.LeaderId >= 0)
         {
             AddEndPoint(response, data.CurrentLeader.LeaderId, context);
         }

@@ -13,10 +13,12 @@ namespace Milena.Broker.Fetching;
 /// <param name="Follower">The fetching follower, which may read the whole log; null for a consumer.</param>
 public readonly record struct FetchLimits(RequestContext Client, int MinBytes, int MaxBytes, bool ReadCommitted, FetchingFollower? Follower)
 {
+    private const short SnapshotIdVersion = 12;
+
     private readonly bool _anyReplica;
 
     /// <summary>Whether the response's version has the field <c>SnapshotId</c>.</summary>
-    public bool CarriesSnapshotId => Client.ApiVersion >= 12;
+    public bool CarriesSnapshotId => Client.ApiVersion >= SnapshotIdVersion;
 
     /// <summary>True if a follower may serve this fetch. Always false for a follower's own fetch.</summary>
     public bool AnyReplica
@@ -26,8 +28,15 @@ public readonly record struct FetchLimits(RequestContext Client, int MinBytes, i
     }
 
     /// <summary>Consumers need a permission for each topic; followers one for all of them.</summary>
-    public bool MayRead(string topic) =>
-        Follower is null ? Client.Allows(Operation.Read, Resource.Topic(topic)) : Client.Allows(Operation.ClusterAction, Resource.Cluster);
+    public bool MayRead(string topic)
+    {
+        if (Follower is null)
+        {
+            return Client.Allows(Operation.Read, Resource.Topic(topic));
+        }
+
+        return Client.Allows(Operation.ClusterAction, Resource.Cluster);
+    }
 
     /// <summary>The changed partitions of a follower's session; null outside of such a session.</summary>
     public ReadyPartitions? Ready { get; init; }
@@ -38,7 +47,10 @@ public readonly record struct FetchLimits(RequestContext Client, int MinBytes, i
     /// <summary>The records of local logs are measured, not read.</summary>
     internal bool OnlyMeasures { get; init; }
 
-    /// <summary>The consumer's quota has lowered <see cref="MaxBytes"/>. It then gets no cut batch, for which it would pay twice.</summary>
+    /// <summary>
+    /// The consumer's quota has lowered <see cref="MaxBytes"/>. It then gets no partial batch, whose bytes would count
+    /// toward the quota twice.
+    /// </summary>
     internal bool IsLimitedByQuota { get; init; }
 
     /// <summary>The consumer has used up its quota, and gets no records.</summary>
@@ -55,6 +67,12 @@ public sealed record FetchingFollower(int BrokerId, long BrokerEpoch)
     public static FetchingFollower? Of(FetchRequest request, short version)
     {
         var id = version >= EpochVersion ? request.ReplicaState.ReplicaId : request.ReplicaId;
-        return id >= 0 ? new FetchingFollower(id, version >= EpochVersion ? request.ReplicaState.ReplicaEpoch : -1) : null;
+        if (id < 0)
+        {
+            return null;
+        }
+
+        var brokerEpoch = version >= EpochVersion ? request.ReplicaState.ReplicaEpoch : -1;
+        return new FetchingFollower(id, brokerEpoch);
     }
 }

@@ -13,7 +13,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// <summary>A response of this many bytes is sent without a pause.</summary>
     private const long LargeResponseBytes = 64 << 10;
 
-    /// <summary>Timers are no more exact than that.</summary>
+    /// <summary>The precision of timers. A shorter pause is skipped.</summary>
     private static readonly TimeSpan TimerResolution = TimeSpan.FromMilliseconds(0.3);
 
     /// <summary>The number of useless pauses in a row that is tolerated. When batches arrive at random, some pauses catch none.</summary>
@@ -23,6 +23,9 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// The most responses that are sent at once before a pause is tried again. Fewer than one in a hundred is then delayed in vain.
     /// </summary>
     private const int MaxSkippedPauses = 128;
+
+    /// <summary>The largest power of two that fits an <see cref="int"/>.</summary>
+    private const int MaxBackoffExponent = 30;
 
     private long _lastResponse = time.GetTimestamp();
     private long _bytesBeforePause;
@@ -38,19 +41,22 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     public TimeSpan Left(FetchReadResult found, out bool wakes)
     {
         wakes = found.Bytes == 0;
-        if (pause == TimeSpan.Zero || found.HasErrors || found.Bytes >= LargeResponseBytes || (found.Bytes > 0 && _pausesToSkip > 0))
+        var isUrgent = found.HasErrors || found.Bytes >= LargeResponseBytes;
+        var isBackingOff = found.Bytes > 0 && _pausesToSkip > 0;
+        if (pause == TimeSpan.Zero || isUrgent || isBackingOff)
         {
             return TimeSpan.Zero;
         }
 
-        var left = (wakes ? 2 * pause : pause) - time.GetElapsedTime(_lastResponse);
-        if (left < TimerResolution)
+        var fullPause = wakes ? 2 * pause : pause;
+        var remaining = fullPause - time.GetElapsedTime(_lastResponse);
+        if (remaining < TimerResolution)
         {
             return TimeSpan.Zero;
         }
 
         _bytesBeforePause = found.Bytes;
-        return left;
+        return remaining;
     }
 
     /// <summary>Notes that the fetch gets this many bytes.</summary>
@@ -59,7 +65,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         _lastResponse = time.GetTimestamp();
         if (_bytesBeforePause > 0)
         {
-            Learn(paid: bytes > _bytesBeforePause);
+            Learn(wasPauseUseful: bytes > _bytesBeforePause);
             _bytesBeforePause = 0;
         }
         else if (bytes > 0 && _pausesToSkip > 0)
@@ -68,10 +74,16 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         }
     }
 
-    private void Learn(bool paid)
+    private void Learn(bool wasPauseUseful)
     {
-        _uselessPauses = paid ? 0 : _uselessPauses + 1;
-        var beyond = _uselessPauses - MaxUselessPauses;
-        _pausesToSkip = beyond < 0 ? 0 : Math.Min(1 << Math.Min(beyond, 30), MaxSkippedPauses);
+        _uselessPauses = wasPauseUseful ? 0 : _uselessPauses + 1;
+        if (_uselessPauses < MaxUselessPauses)
+        {
+            _pausesToSkip = 0;
+            return;
+        }
+
+        var exponent = Math.Min(_uselessPauses - MaxUselessPauses, MaxBackoffExponent);
+        _pausesToSkip = Math.Min(1 << exponent, MaxSkippedPauses);
     }
 }

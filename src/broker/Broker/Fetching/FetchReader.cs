@@ -14,11 +14,11 @@ public sealed class FetchReader(BrokerContext broker)
     public FetchReadResult Read(IReadOnlyCollection<FetchPartitionState> partitions, in FetchLimits limits, bool isFirstRead)
     {
         var result = new FetchReadResult();
-        var left = (long)limits.MaxBytes;
+        var remainingBytes = (long)limits.MaxBytes;
         foreach (var state in partitions)
         {
             var data = new FetchResponse.PartitionData { PartitionIndex = state.Key.Partition, HighWatermark = -1, Records = Records.Empty };
-            var budget = new ReadBudget((int)Math.Min(left, state.MaxBytes), AtLeastOneBatch: result.Bytes == 0 && !limits.IsOverQuota);
+            var budget = new ReadBudget((int)Math.Min(remainingBytes, state.MaxBytes), AtLeastOneBatch: result.Bytes == 0 && !limits.IsOverQuota);
             try
             {
                 data.ErrorCode = ReadPartition(state, data, limits, budget, isFirstRead);
@@ -30,7 +30,7 @@ public sealed class FetchReader(BrokerContext broker)
             }
 
             result.Add(state, data, isForFollower: limits.Follower is not null);
-            left = Math.Max(0, left - data.Records.Length);
+            remainingBytes = Math.Max(0, remainingBytes - data.Records.Length);
         }
 
         return result;
@@ -91,10 +91,16 @@ public sealed class FetchReader(BrokerContext broker)
             return error;
         }
 
-        var (followerError, isInSync) = limits.Follower is { } follower ? CheckFollower(follower, state) : (ErrorCode.None, false);
-        if (followerError != ErrorCode.None)
+        var isInSync = false;
+        if (limits.Follower is { } follower)
         {
-            return followerError;
+            var followerStatus = CheckFollower(follower, state);
+            if (followerStatus.Error != ErrorCode.None)
+            {
+                return followerStatus.Error;
+            }
+
+            isInSync = followerStatus.IsInSync;
         }
 
         // Watch before reading anything, so that a change during the read makes the partition ready again.
@@ -112,9 +118,13 @@ public sealed class FetchReader(BrokerContext broker)
             return error;
         }
 
-        return limits.MayRead(topic)
-            ? broker.FindLeader(new TopicPartition(topic, state.Key.Partition), state.CurrentLeaderEpoch, out replica, limits.AnyReplica)
-            : ErrorCode.TopicAuthorizationFailed;
+        if (!limits.MayRead(topic))
+        {
+            return ErrorCode.TopicAuthorizationFailed;
+        }
+
+        var partition = new TopicPartition(topic, state.Key.Partition);
+        return broker.FindLeader(partition, state.CurrentLeaderEpoch, out replica, limits.AnyReplica);
     }
 
     /// <summary>
@@ -127,11 +137,16 @@ public sealed class FetchReader(BrokerContext broker)
         if (broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not { } assigned || !assigned.Replicas.Contains(follower.BrokerId))
         {
             // A follower with a leader epoch may know an assignment that this broker has not seen yet, so it gets an error that it retries.
-            return (state.CurrentLeaderEpoch >= 0 ? ErrorCode.UnknownLeaderEpoch : ErrorCode.NotLeaderOrFollower, false);
+            var error = state.CurrentLeaderEpoch >= 0 ? ErrorCode.UnknownLeaderEpoch : ErrorCode.NotLeaderOrFollower;
+            return (error, IsInSync: false);
         }
 
-        return broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration) && registration.Epoch == follower.BrokerEpoch
-            ? (ErrorCode.None, assigned.Isr.Contains(follower.BrokerId))
-            : (ErrorCode.NotLeaderOrFollower, false);
+        if (!broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration)
+            || registration.Epoch != follower.BrokerEpoch)
+        {
+            return (ErrorCode.NotLeaderOrFollower, IsInSync: false);
+        }
+
+        return (ErrorCode.None, IsInSync: assigned.Isr.Contains(follower.BrokerId));
     }
 }

@@ -76,7 +76,7 @@ internal sealed class ChangedPartitions(ReadyPartitions ready) : IFetchScope
 
     public void Subscribe()
     {
-        // The session has been listening all along.
+        // The session stays subscribed between fetches.
     }
 
     public void Dispose()

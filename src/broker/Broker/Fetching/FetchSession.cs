@@ -80,7 +80,11 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>Forgets what the last read found.</summary>
     public void BeginRead()
     {
-        IsSettled = IsServed = IsTiered = HasLaterSegment = IsAheadOfIsolatedBroker = false;
+        IsSettled = false;
+        IsServed = false;
+        IsTiered = false;
+        HasLaterSegment = false;
+        IsAheadOfIsolatedBroker = false;
         WithheldBytes = 0;
         UnreadBytes = 0;
         ThrottleTime = TimeSpan.Zero;
@@ -92,16 +96,25 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
 
     /// <summary>Whether an incremental response must name the partition.</summary>
     public bool HasUpdate(FetchResponse.PartitionData data) =>
-        !data.Records.IsEmpty || data.ErrorCode != ErrorCode.None || HasNewOffsets(data) || data.DivergingEpoch.Epoch >= 0
+        !data.Records.IsEmpty
+        || data.ErrorCode != ErrorCode.None
+        || HasNewOffsets(data)
+        || data.DivergingEpoch.Epoch >= 0
         || data.PreferredReadReplica >= 0;
 
     public void MarkSent(FetchResponse.PartitionData data)
     {
         // After an error the client resets its state of the partition, so the next response must name it in any case. A follower that must
         // truncate ignores the high watermark.
-        var isKept = data.ErrorCode == ErrorCode.None && data.DivergingEpoch.Epoch < 0;
-        _sentHighWatermark = isKept ? data.HighWatermark : -1;
-        _sentLogStartOffset = isKept ? data.LogStartOffset : -1;
+        if (data.ErrorCode != ErrorCode.None || data.DivergingEpoch.Epoch >= 0)
+        {
+            _sentHighWatermark = -1;
+            _sentLogStartOffset = -1;
+            return;
+        }
+
+        _sentHighWatermark = data.HighWatermark;
+        _sentLogStartOffset = data.LogStartOffset;
     }
 }
 
@@ -136,6 +149,12 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
 
     public void Update(FetchRequest request)
     {
+        RemoveForgottenPartitions(request);
+        AddOrUpdatePartitions(request);
+    }
+
+    private void RemoveForgottenPartitions(FetchRequest request)
+    {
         foreach (var topic in request.ForgottenTopicsData)
         {
             foreach (var partition in topic.Partitions)
@@ -147,7 +166,10 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
                 }
             }
         }
+    }
 
+    private void AddOrUpdatePartitions(FetchRequest request)
+    {
         foreach (var topic in request.Topics)
         {
             foreach (var partition in topic.Partitions)

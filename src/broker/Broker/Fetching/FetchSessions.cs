@@ -33,6 +33,7 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
     private const int FullScansPerLag = 4;
     private const int FinalEpoch = -1;
     private const int InitialEpoch = 0;
+    private const int NoSessionId = 0;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, (FetchSession Session, LinkedListNode<(int Id, long LastUsed)> Use)> _sessions = [];
@@ -42,12 +43,12 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
 
     public static FetchSessions Of(BrokerContext broker, TimeSpan gather)
     {
-        var lag = broker.Replicas.Settings.MaxLag / FullScansPerLag;
-        return new FetchSessions(
-            broker.Settings.GetInt("max.incremental.fetch.session.cache.slots"), lag < MaxFullScanInterval ? lag : MaxFullScanInterval, gather,
-            broker.Time, Random.Shared)
+        var largeSessionInterval = broker.Replicas.Settings.MaxLag / FullScansPerLag;
+        var interval = largeSessionInterval < MaxFullScanInterval ? largeSessionInterval : MaxFullScanInterval;
+        var slotCount = broker.Settings.GetInt("max.incremental.fetch.session.cache.slots");
+        return new FetchSessions(slotCount, interval, gather, broker.Time, Random.Shared)
         {
-            LargeSessionScanInterval = lag,
+            LargeSessionScanInterval = largeSessionInterval,
         };
     }
 
@@ -75,35 +76,54 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         {
             if (request.SessionEpoch is FinalEpoch or InitialEpoch)
             {
-                Remove(request.SessionId);
-                var wantsSession = mayHaveSession && request.SessionEpoch == InitialEpoch && request.Topics.Count > 0;
-                if (wantsSession && follower is { } broker && _byFollower.TryGetValue(broker, out var before))
-                {
-                    // A follower has one connection, so it has lost the connection of its earlier session.
-                    Remove(before);
-                }
-
-                var id = wantsSession && TryMakeSlot(follower is not null) ? NewId() : 0;
-                var ofFollower = id != 0 ? follower : null;
-                var session = new FetchSession(
-                    id, usesTopicIds, ofFollower, NowMs, ofFollower is null ? null : new ReadyPartitions(new FetchLinger(gather, time)));
-                session.Update(request);
-                Keep(session);
-                return new FetchPlan(ErrorCode.None, session.Id, [.. session.Partitions], Incremental: false, session.Ready);
+                return PlanFullFetch(request, usesTopicIds, follower, mayHaveSession);
             }
 
             return Continue(request, usesTopicIds);
         }
     }
 
+    private FetchPlan PlanFullFetch(FetchRequest request, bool usesTopicIds, int? follower, bool mayHaveSession)
+    {
+        Remove(request.SessionId);
+        var wantsSession = mayHaveSession && request.SessionEpoch == InitialEpoch && request.Topics.Count > 0;
+        if (wantsSession && follower is { } brokerId && _byFollower.TryGetValue(brokerId, out var previousSessionId))
+        {
+            // A follower has one connection, so it has lost the connection of its earlier session.
+            Remove(previousSessionId);
+        }
+
+        var sessionId = NoSessionId;
+        if (wantsSession && TryMakeSlot(isFollower: follower is not null))
+        {
+            sessionId = NewId();
+        }
+
+        var session = CreateSession(sessionId, usesTopicIds, follower);
+        session.Update(request);
+        Keep(session);
+        return new FetchPlan(ErrorCode.None, session.Id, [.. session.Partitions], Incremental: false, session.Ready);
+    }
+
+    private FetchSession CreateSession(int id, bool usesTopicIds, int? follower)
+    {
+        if (id == NoSessionId || follower is null)
+        {
+            return new FetchSession(id, usesTopicIds, follower: null, NowMs, ready: null);
+        }
+
+        return new FetchSession(id, usesTopicIds, follower, NowMs, new ReadyPartitions(new FetchLinger(gather, time)));
+    }
+
     private void Keep(FetchSession session)
     {
-        if (session.Id == 0)
+        if (session.Id == NoSessionId)
         {
             return;
         }
 
-        _sessions.Add(session.Id, (session, _byUse.AddLast((session.Id, time.GetTimestamp()))));
+        var lruNode = _byUse.AddLast((session.Id, time.GetTimestamp()));
+        _sessions.Add(session.Id, (session, lruNode));
         if (session.Follower is { } follower)
         {
             _byFollower[follower] = session.Id;
@@ -133,8 +153,11 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         session.MarkAllReady(NowMs, (long)scanIntervalMs);
         session.Update(request);
         _byUse.Remove(entry.Use);
-        _sessions[session.Id] = (session, _byUse.AddLast((session.Id, time.GetTimestamp())));
-        return new FetchPlan(ErrorCode.None, session.Id, session.Ready is null ? [.. session.Partitions] : [], Incremental: true, session.Ready);
+        var lruNode = _byUse.AddLast((session.Id, time.GetTimestamp()));
+        _sessions[session.Id] = (session, lruNode);
+
+        IReadOnlyList<FetchPartitionState> partitions = session.Ready is null ? [.. session.Partitions] : [];
+        return new FetchPlan(ErrorCode.None, session.Id, partitions, Incremental: true, session.Ready);
     }
 
     /// <summary>The partitions that just had records go to the end of their session's order.</summary>
@@ -159,14 +182,19 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
             return true;
         }
 
-        var evicted = _byUse.First is { } oldest && time.GetElapsedTime(oldest.Value.LastUsed) > MinIdleToEvict ? oldest.Value.Id : 0;
-        if (evicted == 0 && isFollower)
+        var evictedId = NoSessionId;
+        if (_byUse.First is { } oldest && time.GetElapsedTime(oldest.Value.LastUsed) > MinIdleToEvict)
         {
-            evicted = _byUse.FirstOrDefault(use => _sessions[use.Id].Session.Follower is null).Id;
+            evictedId = oldest.Value.Id;
+        }
+        else if (isFollower)
+        {
+            var oldestConsumerSession = _byUse.FirstOrDefault(use => _sessions[use.Id].Session.Follower is null);
+            evictedId = oldestConsumerSession.Id;
         }
 
-        Remove(evicted);
-        return evicted != 0;
+        Remove(evictedId);
+        return evictedId != NoSessionId;
     }
 
     private void Remove(int id)

@@ -20,8 +20,13 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         int? best = null;
         foreach (var candidate in partition.Isr)
         {
-            if (replica.FollowerEnd(candidate) >= fetchOffset && RackOf(candidate) == rack
-                && (best is null || replica.FollowerEnd(candidate) > replica.FollowerEnd(best.Value)))
+            var isEligible = replica.FollowerEnd(candidate) >= fetchOffset && RackOf(candidate) == rack;
+            if (!isEligible)
+            {
+                continue;
+            }
+
+            if (best is null || replica.FollowerEnd(candidate) > replica.FollowerEnd(best.Value))
             {
                 best = candidate;
             }
@@ -30,8 +35,15 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         return best;
     }
 
-    private string? RackOf(int brokerId) =>
-        broker.Image.Brokers.TryGetValue(brokerId, out var registration) && !registration.Fenced ? registration.Rack : null;
+    private string? RackOf(int brokerId)
+    {
+        if (!broker.Image.Brokers.TryGetValue(brokerId, out var registration) || registration.Fenced)
+        {
+            return null;
+        }
+
+        return registration.Rack;
+    }
 
     private PartitionRegistration? Registration(Replica replica) => broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
 }

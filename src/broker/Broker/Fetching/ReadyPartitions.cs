@@ -10,7 +10,7 @@ namespace Milena.Broker.Fetching;
 /// <param name="gathering">Decides how long the session's fetches wait for more records.</param>
 public sealed class ReadyPartitions(FetchLinger gathering)
 {
-    // Lock order: _watching, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite order.
+    // Lock order: _watchGate, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite order.
     private readonly Lock _gate = new();
     private readonly Lock _watching = new();
     private readonly Queue<FetchPartitionState> _ready = new();
@@ -83,7 +83,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
         }
     }
 
-    /// <summary>Takes all that are ready; what happens in them from now on makes them ready again.</summary>
+    /// <summary>Takes all ready partitions. A later change makes a partition ready again.</summary>
     public void TakeInto(ICollection<FetchPartitionState> partitions)
     {
         lock (_gate)
