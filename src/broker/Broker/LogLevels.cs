@@ -9,7 +9,11 @@ public sealed class LogLevels
 {
     private readonly ConcurrentDictionary<string, Logger> _loggers = new();
 
-    public LogLevels(LogLevel level) => _loggers["root"] = Root = new Logger(null) { Own = level };
+    public LogLevels(LogLevel level)
+    {
+        Root = new Logger(parent: null) { Own = level };
+        _loggers["root"] = Root;
+    }
 
     /// <summary>One name in the tree.</summary>
     public sealed class Logger(Logger? parent)
@@ -41,6 +45,12 @@ public sealed class LogLevels
 
     public void Set(string name, LogLevel level) => Of(name).Own = level;
 
-    public Logger Of(string name) =>
-        _loggers.GetOrAdd(name, static (name, levels) => new(name.LastIndexOf('.') is > 0 and var dot ? levels.Of(name[..dot]) : levels.Root), this);
+    public Logger Of(string name) => _loggers.GetOrAdd(name, static (name, levels) => levels.CreateLogger(name), this);
+
+    private Logger CreateLogger(string name)
+    {
+        var lastDot = name.LastIndexOf('.');
+        var parent = lastDot > 0 ? Of(name[..lastDot]) : Root;
+        return new Logger(parent);
+    }
 }

@@ -34,9 +34,7 @@ internal readonly struct ReplicaReader(
     /// <param name="isFirstRead">True if a follower's position is to be reported to the replica.</param>
     public ErrorCode Read(bool isFirstRead)
     {
-        // Redirect the consumer from a follower that waits for disk space only if it has left the ISR. While it is in sync, it lacks no committed
-        // records, and the leader would send the consumer back.
-        if (IsConsumer && replica.WaitsForDiskSpace && state.FetchOffset >= _highWatermark && Registration?.Isr.Contains(broker.BrokerId) != true)
+        if (MustRedirectForDiskSpace())
         {
             return ErrorCode.NotLeaderOrFollower;
         }
@@ -70,10 +68,10 @@ internal readonly struct ReplicaReader(
         }
 
         // For a tiered log, ReadLog notices if the local start has moved meanwhile.
-        if ((!isTiered && offset < _log.LogStartOffset) || offset > _log.LogEndOffset)
+        var isBelowLogStart = !isTiered && offset < _log.LogStartOffset;
+        if (isBelowLogStart || offset > _log.LogEndOffset)
         {
-            ClearOffsets();
-            return IsConsumer && state.FetchOffset > _log.LogEndOffset ? RejectBeyondLogEnd() : ErrorCode.OffsetOutOfRange;
+            return RejectOutOfRange();
         }
 
         if (isFirstRead)
@@ -95,7 +93,33 @@ internal readonly struct ReplicaReader(
             state.ThrottleTime = broker.Replicas.LeaderThrottle.PauseOf(replica.TopicPartition);
         }
 
-        return state.ThrottleTime > TimeSpan.Zero ? ErrorCode.None : ReadLog(offset, isTiered);
+        if (state.ThrottleTime > TimeSpan.Zero)
+        {
+            return ErrorCode.None;
+        }
+
+        return ReadLog(offset, isTiered);
+    }
+
+    /// <summary>
+    /// A follower that waits for disk space redirects consumers only if it has left the ISR. While it is in sync, it
+    /// lacks no committed records, and the leader would send the consumer back.
+    /// </summary>
+    private bool MustRedirectForDiskSpace()
+    {
+        var isConsumerStalled = IsConsumer && replica.WaitsForDiskSpace && state.FetchOffset >= _highWatermark;
+        return isConsumerStalled && Registration?.Isr.Contains(broker.BrokerId) != true;
+    }
+
+    private ErrorCode RejectOutOfRange()
+    {
+        ClearOffsets();
+        if (IsConsumer && state.FetchOffset > _log.LogEndOffset)
+        {
+            return RejectBeyondLogEnd();
+        }
+
+        return ErrorCode.OffsetOutOfRange;
     }
 
     /// <summary>Where the client's log diverges from the local log below its fetch offset. The client must then truncate first (KIP-595).</summary>
@@ -107,10 +131,20 @@ internal readonly struct ReplicaReader(
         }
 
         // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would not make it truncate.
-        var isImpossible = !IsConsumer && state.CurrentLeaderEpoch >= 0 && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
-        var requested = isImpossible ? Math.Min(state.LastFetchedEpoch, replica.History.Epochs.Latest ?? int.MaxValue) : state.LastFetchedEpoch;
-        var (epoch, endOffset) = replica.EndOffsetForEpoch(requested);
-        return epoch == state.LastFetchedEpoch && endOffset >= state.FetchOffset ? null : (epoch, endOffset);
+        var isFutureEpoch = !IsConsumer && state.CurrentLeaderEpoch >= 0 && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
+        var requestedEpoch = state.LastFetchedEpoch;
+        if (isFutureEpoch && replica.History.Epochs.Latest is { } latestEpoch)
+        {
+            requestedEpoch = Math.Min(requestedEpoch, latestEpoch);
+        }
+
+        var (epoch, endOffset) = replica.EndOffsetForEpoch(requestedEpoch);
+        if (epoch == state.LastFetchedEpoch && endOffset >= state.FetchOffset)
+        {
+            return null;
+        }
+
+        return (epoch, endOffset);
     }
 
     /// <summary>
@@ -135,23 +169,24 @@ internal readonly struct ReplicaReader(
         }
 
         var localStart = replica.Log.LogStartOffset;
-        if (tier.Read(offset, localStart, budget.MaxBytes, budget.AtLeastOneBatch) is not { } found)
+        if (tier.Read(offset, localStart, budget.MaxBytes, budget.AtLeastOneBatch) is not { } tierRead)
         {
             ClearOffsets();
             return ErrorCode.OffsetOutOfRange;
         }
 
-        if (found.IsBehind)
+        if (tierRead.IsBehind)
         {
             offset = localStart;
             return null;
         }
 
-        data.Records = new Records(limits.IsLimitedByQuota ? TrimCutBatch(found.Records) : found.Records);
-        state.IsTiered = !found.Records.IsEmpty;
+        var batches = limits.IsLimitedByQuota ? TrimCutBatch(tierRead.Records) : tierRead.Records;
+        data.Records = new Records(batches);
+        state.IsTiered = !tierRead.Records.IsEmpty;
         if (limits.ReadCommitted)
         {
-            data.AbortedTransactions = [.. found.Aborted
+            data.AbortedTransactions = [.. tierRead.Aborted
                 .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
         }
 
@@ -198,8 +233,13 @@ internal readonly struct ReplicaReader(
     /// </summary>
     private void ReportFollowerPosition()
     {
-        if (limits.Follower is { } follower && state.CurrentLeaderEpoch >= 0
-            && (state.LastFetchedEpoch >= 0 || state.FetchOffset <= _log.LogStartOffset))
+        if (limits.Follower is not { } follower || state.CurrentLeaderEpoch < 0)
+        {
+            return;
+        }
+
+        var isPrefixOfLocalLog = state.LastFetchedEpoch >= 0 || state.FetchOffset <= _log.LogStartOffset;
+        if (isPrefixOfLocalLog)
         {
             // Pass the leader epoch that was checked: the result is void if the replica has left that epoch meanwhile.
             replica.Actor.Tell(
@@ -251,34 +291,50 @@ internal readonly struct ReplicaReader(
             return ErrorCode.None;
         }
 
+        AddSlice(log, slice, info.Start.SegmentBaseOffset, offset, end);
+        return ErrorCode.None;
+    }
+
+    /// <summary>Adds the records to the response, with the aborted transactions among them if needed.</summary>
+    private void AddSlice(Log log, LogSlice slice, long segmentBaseOffset, long offset, long end)
+    {
         data.Records = new Records(slice);
         // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
         AddPurgedOffset(log);
         // A slice lies in one segment. Finding that segment's end takes a search, which most fetches do not need.
-        var segment = info.Start.SegmentBaseOffset;
-        var sliceEnd = limits.ReadCommitted || limits.MinBytes > 1 ? Math.Min(end, log.NextSegmentBase(segment) ?? end) : end;
+        var sliceEnd = end;
+        if (limits.ReadCommitted || limits.MinBytes > 1)
+        {
+            sliceEnd = Math.Min(end, log.NextSegmentBase(segmentBaseOffset) ?? end);
+        }
+
         state.HasLaterSegment = sliceEnd < end;
         if (limits.ReadCommitted)
         {
             data.AbortedTransactions = [.. log.AbortedTransactions(offset, sliceEnd)
                 .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
-            if (log.FirstSegmentOffset > segment)
+            if (log.FirstSegmentOffset > segmentBaseOffset)
             {
                 // The segment was deleted meanwhile, together with its list of aborted transactions. The next read finds the new log start.
                 slice.Dispose();
                 data.Records = default;
                 data.AbortedTransactions = [];
-                return ErrorCode.None;
+                return;
             }
         }
 
         Settle(end);
-        return ErrorCode.None;
     }
 
-    private LogSlice? ReadSlice(Log log, long offset, long end, out LogReadInfo info) => limits.IsLimitedByQuota
-        ? log.ReadWholeBatches(offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info)
-        : log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
+    private LogSlice? ReadSlice(Log log, long offset, long end, out LogReadInfo info)
+    {
+        if (limits.IsLimitedByQuota)
+        {
+            return log.ReadWholeBatches(offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info);
+        }
+
+        return log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
+    }
 
     /// <returns>The value for <see cref="FetchPartitionState.UnreadBytes"/>.</returns>
     private int MeasureLog(long offset, long end)
@@ -301,7 +357,8 @@ internal readonly struct ReplicaReader(
     private void Settle(long end)
     {
         state.IsServed = !data.Records.IsEmpty;
-        state.IsSettled = isInSync && (state.IsServed || state.FetchOffset >= end);
+        var isServedOrCaughtUp = state.IsServed || state.FetchOffset >= end;
+        state.IsSettled = isInSync && isServedOrCaughtUp;
     }
 
     /// <summary>
@@ -327,15 +384,23 @@ internal readonly struct ReplicaReader(
     /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>
     private void AddPurgedOffset(Log log)
     {
-        if (!IsConsumer && limits.CarriesSnapshotId && log.PurgedOffset is > 0 and var purged)
+        if (IsConsumer || !limits.CarriesSnapshotId)
         {
-            data.SnapshotId = new() { EndOffset = purged };
+            return;
+        }
+
+        var purgedOffset = log.PurgedOffset;
+        if (purgedOffset > 0)
+        {
+            data.SnapshotId = new() { EndOffset = purgedOffset };
         }
     }
 
     private void ClearOffsets()
     {
-        data.HighWatermark = data.LastStableOffset = data.LogStartOffset = -1;
+        data.HighWatermark = -1;
+        data.LastStableOffset = -1;
+        data.LogStartOffset = -1;
         data.AbortedTransactions = null;
     }
 

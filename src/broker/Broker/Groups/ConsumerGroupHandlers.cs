@@ -20,10 +20,16 @@ public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing) : Guarde
         }
 
         // An empty group id has no coordinator, even though its hash points at a partition.
-        var result = request.GroupId.Length == 0
-            ? CoordinatorResult.Failed(ErrorCode.InvalidRequest)
-            : await routing.RequestAsync(
-                context, request.GroupId, request, maySeeTopic: topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic)));
+        if (request.GroupId.Length == 0)
+        {
+            return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.InvalidRequest };
+        }
+
+        var result = await routing.RequestAsync(
+            context,
+            request.GroupId,
+            request,
+            maySeeTopic: topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic)));
         return result.Response ?? new ConsumerGroupHeartbeatResponse { ErrorCode = result.Error };
     }
 

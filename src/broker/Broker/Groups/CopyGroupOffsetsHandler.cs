@@ -1,3 +1,4 @@
+using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -11,23 +12,32 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CopyGroupOffsetsRequest request)
     {
-        var rejected = context.TakeRejected(request.Groups, Operation.Read, group => Resource.Group(group.GroupId))
-            .Select(group => Failed(group, ErrorCode.GroupAuthorizationFailed)).ToList();
+        var groupErrors = context.TakeRejected(request.Groups, Operation.Read, group => Resource.Group(group.GroupId))
+            .Select(group => Failed(group, ErrorCode.GroupAuthorizationFailed))
+            .ToList();
         var image = broker.Image;
-        var forbidden = request.Groups.Where(group => !group.Changes.Select(change => change.TopicId).Distinct().All(
-            id => context.Allows(Operation.Read, Resource.Topic(image.FindTopic(id)?.Name ?? "")))).ToList();
+        var groupsWithDeniedTopics = request.Groups.FindAll(group => !CanReadChangedTopics(context, image, group));
         var groups = await routing.ScatterAsync(
             context,
-            request.Groups.Except(forbidden),
+            request.Groups.Except(groupsWithDeniedTopics),
             group => group.GroupId,
             subset => new CopyGroupOffsetsRequest { Groups = subset },
             response => response.Groups,
             Failed);
-        groups.ForEach(group => group.Offsets.RemoveAll(offset => !context.WouldAllow(Operation.Read, Resource.Topic(offset.Topic))));
-        return new CopyGroupOffsetsResponse
+        foreach (var group in groups)
         {
-            Groups = [.. groups, .. rejected, .. forbidden.Select(group => Failed(group, ErrorCode.TopicAuthorizationFailed))],
-        };
+            group.Offsets.RemoveAll(offset => !context.WouldAllow(Operation.Read, Resource.Topic(offset.Topic)));
+        }
+
+        var topicErrors = groupsWithDeniedTopics.Select(group => Failed(group, ErrorCode.TopicAuthorizationFailed));
+        return new CopyGroupOffsetsResponse { Groups = [.. groups, .. groupErrors, .. topicErrors] };
+    }
+
+    private static bool CanReadChangedTopics(
+        RequestContext context, MetadataImage image, CopyGroupOffsetsRequest.GroupChanges group)
+    {
+        var topicIds = group.Changes.Select(change => change.TopicId).Distinct();
+        return topicIds.All(id => context.Allows(Operation.Read, Resource.Topic(image.FindTopic(id)?.Name ?? "")));
     }
 
     private static CopyGroupOffsetsResponse.CopiedGroup Failed(CopyGroupOffsetsRequest.GroupChanges group, ErrorCode error) =>

@@ -26,6 +26,10 @@ public sealed class FindCoordinatorHandler(
     /// <summary>From this version on brokers ask for the coordinators of share partitions (KIP-932).</summary>
     private const short ShareVersion = 6;
 
+    private const sbyte GroupKeyType = 0;
+    private const sbyte TransactionKeyType = 1;
+    private const sbyte ShareKeyType = 2;
+
     /// <summary>One kind of coordinator.</summary>
     /// <param name="Topic">The topic that holds the coordinators' state.</param>
     private sealed record Kind(string Topic, ResourceType Resource, Func<string, TopicPartition?> PartitionOf);
@@ -33,45 +37,77 @@ public sealed class FindCoordinatorHandler(
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FindCoordinatorRequest request)
     {
         var keys = context.ApiVersion >= BatchVersion ? request.CoordinatorKeys : [request.Key];
-        Kind? kind = request.KeyType switch
-        {
-            0 => new(TopicNames.ConsumerOffsets, ResourceType.Group, groups.PartitionOf),
-            1 => new(TopicNames.TransactionState, ResourceType.TransactionalId, transactions.PartitionOf),
-            2 when shares is not null && context.ApiVersion >= ShareVersion => new(
-                TopicNames.ShareGroupState, ResourceType.Cluster, key => SharePartitionId.TryParse(key, out var id) ? shares.PartitionOf(id) : null),
-            _ => null,
-        };
-        var creation = kind is not null && keys.Exists(key => Check(context, kind, key) == ErrorCode.None)
-            ? await CreateTopicAsync(kind.Topic)
-            : ErrorCode.None;
-        var found = keys.ConvertAll(key => kind is null
-            ? Reject(key, ErrorCode.InvalidRequest, $"There are no coordinators of type {request.KeyType}.")
-            : Find(context, kind, key, creation));
+        var coordinators = await FindCoordinatorsAsync(context, request.KeyType, keys);
         if (context.ApiVersion >= BatchVersion)
         {
-            return new FindCoordinatorResponse { Coordinators = found };
+            return new FindCoordinatorResponse { Coordinators = coordinators };
         }
 
+        var coordinator = coordinators[0];
         return new FindCoordinatorResponse
         {
-            ErrorCode = found[0].ErrorCode,
-            ErrorMessage = found[0].ErrorCode == ErrorCode.None ? null : found[0].ErrorMessage,
-            NodeId = found[0].NodeId,
-            Host = found[0].Host,
-            Port = found[0].Port,
+            ErrorCode = coordinator.ErrorCode,
+            ErrorMessage = coordinator.ErrorCode == ErrorCode.None ? null : coordinator.ErrorMessage,
+            NodeId = coordinator.NodeId,
+            Host = coordinator.Host,
+            Port = coordinator.Port,
         };
     }
 
-    /// <summary>Only brokers look for the states of share partitions.</summary>
-    private static ErrorCode Check(RequestContext context, Kind kind, string key) =>
-        kind.Resource == ResourceType.Cluster
-            ? context.Check(Operation.ClusterAction, Resource.Cluster)
-            : context.Check(Operation.Describe, new(kind.Resource, key));
+    private async ValueTask<List<FindCoordinatorResponse.Coordinator>> FindCoordinatorsAsync(
+        RequestContext context, sbyte keyType, List<string> keys)
+    {
+        var kind = FindCoordinatorKind(keyType, context.ApiVersion);
+        if (kind is null)
+        {
+            var message = $"There are no coordinators of type {keyType}.";
+            return keys.ConvertAll(key => Reject(key, ErrorCode.InvalidRequest, message));
+        }
 
-    private async Task<ErrorCode> CreateTopicAsync(string topic) =>
-        broker.Image.FindTopic(topic) is not null ? ErrorCode.None : (await autoCreation.CreateAsync([topic]))[topic];
+        var creationError = ErrorCode.None;
+        if (keys.Exists(key => Check(context, kind, key) == ErrorCode.None))
+        {
+            creationError = await CreateTopicAsync(kind.Topic);
+        }
 
-    private FindCoordinatorResponse.Coordinator Find(RequestContext context, Kind kind, string key, ErrorCode creation)
+        return keys.ConvertAll(key => Find(context, kind, key, creationError));
+    }
+
+    private Kind? FindCoordinatorKind(sbyte keyType, short version) => keyType switch
+    {
+        GroupKeyType => new(TopicNames.ConsumerOffsets, ResourceType.Group, groups.PartitionOf),
+        TransactionKeyType => new(TopicNames.TransactionState, ResourceType.TransactionalId, transactions.PartitionOf),
+        ShareKeyType when shares is not null && version >= ShareVersion =>
+            new(TopicNames.ShareGroupState, ResourceType.Cluster, FindShareStatePartition),
+        _ => null,
+    };
+
+    private TopicPartition? FindShareStatePartition(string key) =>
+        SharePartitionId.TryParse(key, out var id) ? shares!.PartitionOf(id) : null;
+
+    private static ErrorCode Check(RequestContext context, Kind kind, string key)
+    {
+        // Only brokers look for the coordinators of share partitions.
+        if (kind.Resource == ResourceType.Cluster)
+        {
+            return context.Check(Operation.ClusterAction, Resource.Cluster);
+        }
+
+        return context.Check(Operation.Describe, new(kind.Resource, key));
+    }
+
+    private async Task<ErrorCode> CreateTopicAsync(string topic)
+    {
+        if (broker.Image.FindTopic(topic) is not null)
+        {
+            return ErrorCode.None;
+        }
+
+        var errorByTopic = await autoCreation.CreateAsync([topic]);
+        return errorByTopic[topic];
+    }
+
+    private FindCoordinatorResponse.Coordinator Find(RequestContext context, Kind kind, string key, ErrorCode creationError)
     {
         var error = Check(context, kind, key);
         if (error != ErrorCode.None)
@@ -79,7 +115,7 @@ public sealed class FindCoordinatorHandler(
             return Reject(key, error, RequestAuthorization.Explain(error));
         }
 
-        if (creation != ErrorCode.None || kind.PartitionOf(key) is not { } partition)
+        if (creationError != ErrorCode.None || kind.PartitionOf(key) is not { } partition)
         {
             return Reject(key, ErrorCode.CoordinatorNotAvailable, $"The topic {kind.Topic} cannot be made yet.");
         }
@@ -91,9 +127,12 @@ public sealed class FindCoordinatorHandler(
                 key, ErrorCode.CoordinatorNotAvailable, "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
         }
 
-        return broker.EndPointOf(leader, context.Connection.ListenerName) is { } endPoint
-            ? new() { Key = key, NodeId = leader, Host = endPoint.Host, Port = endPoint.Port }
-            : Reject(key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
+        if (broker.EndPointOf(leader, context.Connection.ListenerName) is not { } endPoint)
+        {
+            return Reject(key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
+        }
+
+        return new() { Key = key, NodeId = leader, Host = endPoint.Host, Port = endPoint.Port };
     }
 
     private static FindCoordinatorResponse.Coordinator Reject(string key, ErrorCode error, string message) =>

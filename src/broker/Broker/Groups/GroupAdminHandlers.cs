@@ -90,15 +90,15 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetDeleteRequest request)
     {
-        var unserved = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.Name))
+        var topicErrors = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.Name))
             .Select(topic => Respond(topic.Name, topic.Partitions, ErrorCode.TopicAuthorizationFailed)).ToList();
         foreach (var topic in request.Topics)
         {
-            var missing = topic.Partitions.FindAll(partition => broker.Image.FindTopic(topic.Name)?.Find(partition.PartitionIndex) is null);
-            topic.Partitions.RemoveAll(missing.Contains);
-            if (missing.Count > 0)
+            var unknownPartitions = topic.Partitions.FindAll(partition => broker.Image.FindTopic(topic.Name)?.Find(partition.PartitionIndex) is null);
+            topic.Partitions.RemoveAll(unknownPartitions.Contains);
+            if (unknownPartitions.Count > 0)
             {
-                unserved.Add(Respond(topic.Name, missing, ErrorCode.UnknownTopicOrPartition));
+                topicErrors.Add(Respond(topic.Name, unknownPartitions, ErrorCode.UnknownTopicOrPartition));
             }
         }
 
@@ -111,7 +111,7 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
 
         if (response.ErrorCode == ErrorCode.None)
         {
-            response.Topics.AddRange(unserved);
+            response.Topics.AddRange(topicErrors);
         }
 
         return response;

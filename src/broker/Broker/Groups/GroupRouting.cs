@@ -11,9 +11,15 @@ namespace Milena.Broker.Groups;
 public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coordinators)
 {
     /// <summary>Null while the offsets topic does not exist.</summary>
-    public TopicPartition? PartitionOf(string groupId) => broker.Image.FindTopic(TopicNames.ConsumerOffsets) is { } topic
-        ? new TopicPartition(topic.Name, GroupCoordinator.PartitionFor(groupId, topic.Partitions.Length))
-        : null;
+    public TopicPartition? PartitionOf(string groupId)
+    {
+        if (broker.Image.FindTopic(TopicNames.ConsumerOffsets) is not { } topic)
+        {
+            return null;
+        }
+
+        return new TopicPartition(topic.Name, GroupCoordinator.PartitionFor(groupId, topic.Partitions.Length));
+    }
 
     /// <summary>The partitions whose coordinators run on this broker.</summary>
     public IReadOnlyList<TopicPartition> Local => [.. coordinators.All.Where(partition => partition.Topic == TopicNames.ConsumerOffsets)];
@@ -59,17 +65,32 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         Func<TKey, ErrorCode, TPart> failed)
         where TResponse : IResponseMessage
     {
-        var requests = keys.GroupBy(key => PartitionOf(groupOf(key)))
-            .Select(part => (Keys: part.ToList(), part.Key))
-            .Select(part => (part.Keys, Result: part.Key is { } partition
-                ? RequestAsync(context, partition, requestFor(part.Keys))
-                : Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator))))
-            .ToList();
-        var parts = new List<TPart>();
-        foreach (var (group, pending) in requests)
+        var requests = new List<(List<TKey> Keys, Task<CoordinatorResult> Result)>();
+        foreach (var grouping in keys.GroupBy(key => PartitionOf(groupOf(key))))
         {
-            var result = await pending;
-            parts.AddRange(result.Response is TResponse response ? partsOf(response) : group.Select(key => failed(key, result.Error)));
+            var partitionKeys = grouping.ToList();
+            if (grouping.Key is { } partition)
+            {
+                requests.Add((partitionKeys, RequestAsync(context, partition, requestFor(partitionKeys))));
+            }
+            else
+            {
+                requests.Add((partitionKeys, Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator))));
+            }
+        }
+
+        var parts = new List<TPart>();
+        foreach (var request in requests)
+        {
+            var result = await request.Result;
+            if (result.Response is TResponse response)
+            {
+                parts.AddRange(partsOf(response));
+            }
+            else
+            {
+                parts.AddRange(request.Keys.Select(key => failed(key, result.Error)));
+            }
         }
 
         return parts;
@@ -95,9 +116,15 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
             ClientSoftwareName = context.Connection.SoftwareName,
         };
 
-    private Task<CoordinatorResult> RequestAsync(string groupId, CoordinatorRequest request) => PartitionOf(groupId) is { } partition
-        ? coordinators.RequestAsync(partition, request)
-        : Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator));
+    private Task<CoordinatorResult> RequestAsync(string groupId, CoordinatorRequest request)
+    {
+        if (PartitionOf(groupId) is not { } partition)
+        {
+            return Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator));
+        }
+
+        return coordinators.RequestAsync(partition, request);
+    }
 }
 
 /// <summary>A request about one group that its coordinator serves as a whole.</summary>
@@ -114,13 +141,19 @@ public sealed class OneGroupHandler<TRequest>(
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TRequest request)
     {
+        var error = check?.Invoke(request, context.ApiVersion) ?? ErrorCode.None;
+        if (error != ErrorCode.None)
+        {
+            return failed(request, context.ApiVersion, error);
+        }
+
         // An empty group id has no coordinator, even though its hash points at a partition.
-        var error = check?.Invoke(request, context.ApiVersion) is { } wrong and not ErrorCode.None ? wrong
-            : groupOf(request).Length == 0 ? ErrorCode.InvalidGroupId
-            : ErrorCode.None;
-        var result = error != ErrorCode.None
-            ? CoordinatorResult.Failed(error)
-            : await routing.RequestAsync(context, groupOf(request), request);
+        if (groupOf(request).Length == 0)
+        {
+            return failed(request, context.ApiVersion, ErrorCode.InvalidGroupId);
+        }
+
+        var result = await routing.RequestAsync(context, groupOf(request), request);
         return result.Response ?? failed(request, context.ApiVersion, result.Error);
     }
 
@@ -165,10 +198,16 @@ public static class MembershipHandlers
     /// Replaces COORDINATOR_LOAD_IN_PROGRESS, which consumers do not expect in these responses: Java's throws it from poll(), and others end their
     /// sessions.
     /// </summary>
-    private static ErrorCode WhileLoading(ErrorCode error, ErrorCode known) => error == ErrorCode.CoordinatorLoadInProgress ? known : error;
+    private static ErrorCode WhileLoading(ErrorCode error, ErrorCode replacement) => error == ErrorCode.CoordinatorLoadInProgress ? replacement : error;
 
-    private static ErrorCode CheckSync(SyncGroupRequest request, short version) =>
-        version >= SyncNamesProtocol && (request.ProtocolType is null || request.ProtocolName is null)
-            ? ErrorCode.InconsistentGroupProtocol
-            : ErrorCode.None;
+    private static ErrorCode CheckSync(SyncGroupRequest request, short version)
+    {
+        var lacksProtocol = request.ProtocolType is null || request.ProtocolName is null;
+        if (version >= SyncNamesProtocol && lacksProtocol)
+        {
+            return ErrorCode.InconsistentGroupProtocol;
+        }
+
+        return ErrorCode.None;
+    }
 }

@@ -20,13 +20,13 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetCommitRequest request)
     {
         var response = new OffsetCommitResponse();
-        var known = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
+        var resolvedTopics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
         foreach (var topic in request.Topics)
         {
-            ResolveTopic(context, topic, known, response);
+            ResolveTopic(context, topic, resolvedTopics, response);
         }
 
-        if (known.Count == 0)
+        if (resolvedTopics.Count == 0)
         {
             return response;
         }
@@ -38,16 +38,37 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             MemberId = request.MemberId,
             GroupInstanceId = request.GroupInstanceId,
             RetentionTimeMs = request.RetentionTimeMs,
-            Topics = known,
+            Topics = resolvedTopics,
         };
         // The commit takes its place in the coordinator's mailbox before anything is awaited.
         var commit = routing.RequestAsync(context, request.GroupId, forwarded);
-        var isCurrent = context.ApiVersion >= TopicIdVersion || request.GenerationIdOrMemberEpoch >= 0 || await AreCurrentAsync(known);
+        var areTopicIdsCurrent = true;
+        var isFromOutsideGroup = request.GenerationIdOrMemberEpoch < 0;
+        if (context.ApiVersion < TopicIdVersion && isFromOutsideGroup)
+        {
+            areTopicIdsCurrent = await AreCurrentAsync(resolvedTopics);
+        }
+
         var result = await commit;
-        result = isCurrent || result.Response is null ? result : CoordinatorResult.Failed(ErrorCode.CoordinatorNotAvailable);
-        response.Topics.AddRange(
-            result.Response is OffsetCommitResponse committed ? committed.Topics : known.Select(topic => Respond(topic, result.Error)));
-        if (response.Topics.Count > 1) response.Topics = Merge(response.Topics);
+        if (!areTopicIdsCurrent && result.Response is not null)
+        {
+            result = CoordinatorResult.Failed(ErrorCode.CoordinatorNotAvailable);
+        }
+
+        if (result.Response is OffsetCommitResponse committed)
+        {
+            response.Topics.AddRange(committed.Topics);
+        }
+        else
+        {
+            response.Topics.AddRange(resolvedTopics.Select(topic => Respond(topic, result.Error)));
+        }
+
+        if (response.Topics.Count > 1)
+        {
+            response.Topics = Merge(response.Topics);
+        }
+
         return response;
     }
 
@@ -56,43 +77,52 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     protected override IResponseMessage Reject(OffsetCommitRequest request, short version, ErrorCode error) =>
         new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => Respond(topic, error)) };
 
-    private async Task<bool> AreCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics) =>
-        await broker.TryCatchUpAsync() && topics.TrueForAll(topic => broker.Image.FindTopic(topic.Name) is not { } now || now.Id == topic.TopicId);
+    private async Task<bool> AreCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics)
+    {
+        if (!await broker.TryCatchUpAsync())
+        {
+            return false;
+        }
+
+        return !topics.Exists(topic => broker.Image.FindTopic(topic.Name) is { } latest && latest.Id != topic.TopicId);
+    }
 
     /// <summary>Fills in name and id of a topic that exists; what does not exist, or the client may not read, gets its error at once.</summary>
     private void ResolveTopic(
         RequestContext context,
         OffsetCommitRequest.OffsetCommitRequestTopic topic,
-        List<OffsetCommitRequest.OffsetCommitRequestTopic> known,
+        List<OffsetCommitRequest.OffsetCommitRequestTopic> resolvedTopics,
         OffsetCommitResponse response)
     {
         var byId = context.ApiVersion >= TopicIdVersion;
-        var found = byId ? broker.Image.FindTopic(topic.TopicId) : broker.Image.FindTopic(topic.Name);
-        if ((found is not null || !byId) && !context.Allows(Operation.Read, Resource.Topic(found?.Name ?? topic.Name)))
+        var topicImage = byId ? broker.Image.FindTopic(topic.TopicId) : broker.Image.FindTopic(topic.Name);
+        var isNameKnown = topicImage is not null || !byId;
+        if (isNameKnown && !context.Allows(Operation.Read, Resource.Topic(topicImage?.Name ?? topic.Name)))
         {
             response.Topics.Add(Respond(topic, ErrorCode.TopicAuthorizationFailed));
             return;
         }
 
-        if (found is null)
+        if (topicImage is null)
         {
-            response.Topics.Add(Respond(topic, byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition));
+            var error = byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
+            response.Topics.Add(Respond(topic, error));
             return;
         }
 
-        var missing = topic.Partitions.FindAll(partition => found.Find(partition.PartitionIndex) is null);
-        topic.Partitions.RemoveAll(missing.Contains);
-        topic.Name = found.Name;
-        topic.TopicId = found.Id;
-        if (missing.Count > 0)
+        var unknownPartitions = topic.Partitions.FindAll(partition => topicImage.Find(partition.PartitionIndex) is null);
+        topic.Partitions.RemoveAll(unknownPartitions.Contains);
+        topic.Name = topicImage.Name;
+        topic.TopicId = topicImage.Id;
+        if (unknownPartitions.Count > 0)
         {
-            var absent = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topic.TopicId, Partitions = missing };
-            response.Topics.Add(Respond(absent, ErrorCode.UnknownTopicOrPartition));
+            var unknownPart = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topic.TopicId, Partitions = unknownPartitions };
+            response.Topics.Add(Respond(unknownPart, ErrorCode.UnknownTopicOrPartition));
         }
 
         if (topic.Partitions.Count > 0)
         {
-            known.Add(topic);
+            resolvedTopics.Add(topic);
         }
     }
 

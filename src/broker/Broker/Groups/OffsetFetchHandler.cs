@@ -44,21 +44,11 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         }
 
         var image = broker.Image;
-        var unserved = new Dictionary<string, List<OffsetFetchResponse.OffsetFetchResponseTopics>>();
-        var wantAllTopics = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet();
+        var topicErrorsByGroup = new Dictionary<string, List<OffsetFetchResponse.OffsetFetchResponseTopics>>();
+        var groupsWithoutTopicFilter = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet();
         foreach (var group in request.Groups)
         {
-            unserved[group.GroupId] = byId ? TakeUnknown(image, group) : [];
-            if (group.Topics is not null)
-            {
-                unserved[group.GroupId].AddRange(context.TakeRejected(group.Topics, Operation.Describe, topic => Resource.Topic(topic.Name))
-                    .Select(topic => Reject(byId ? "" : topic.Name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed)));
-            }
-
-            if (!byId)
-            {
-                SetTopicIds(image, group);
-            }
+            topicErrorsByGroup[group.GroupId] = ResolveTopics(context, image, group, byId);
         }
 
         rejected.AddRange(await TakeWaitingAsync(image, request.Groups));
@@ -68,12 +58,10 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             group => group.GroupId,
             subset => new OffsetFetchRequest { Groups = subset, RequireStable = request.RequireStable },
             response => response.Groups,
-            // The coordinator is unavailable because an earlier commit failed. Older consumers throw on that error, but retry after
-            // NOT_COORDINATOR.
-            (group, error) => Reject(group, error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error));
+            (group, error) => Reject(group, ToRetriableError(error)));
         foreach (var group in groups.Where(group => group.ErrorCode == ErrorCode.None))
         {
-            if (wantAllTopics.Contains(group.GroupId))
+            if (groupsWithoutTopicFilter.Contains(group.GroupId))
             {
                 group.Topics = WithoutStale(image, group.Topics, byId);
                 group.Topics.RemoveAll(topic => !context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)));
@@ -83,7 +71,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
                 group.Topics.ForEach(topic => AddLeaderEpochs(image, topic));
             }
 
-            group.Topics.AddRange(unserved[group.GroupId]);
+            group.Topics.AddRange(topicErrorsByGroup[group.GroupId]);
         }
 
         groups.AddRange(rejected);
@@ -91,7 +79,38 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Takes the groups out of the request whose offsets have yet to come from a mirror's source, and serves them. Consumers name their partitions;
+    /// The coordinator is unavailable when an earlier commit has failed. Older consumers throw on that error, but retry
+    /// after NOT_COORDINATOR.
+    /// </summary>
+    private static ErrorCode ToRetriableError(ErrorCode error) =>
+        error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error;
+
+    /// <summary>Fills in the names or ids of topics, and removes unknown ids and unauthorized topics.</summary>
+    /// <returns>The errors of the removed topics.</returns>
+    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> ResolveTopics(
+        RequestContext context, MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group, bool byId)
+    {
+        var errors = byId ? TakeUnknown(image, group) : [];
+        if (group.Topics is not null)
+        {
+            var denied = context.TakeRejected(group.Topics, Operation.Describe, topic => Resource.Topic(topic.Name));
+            foreach (var topic in denied)
+            {
+                var name = byId ? "" : topic.Name;
+                errors.Add(Reject(name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed));
+            }
+        }
+
+        if (!byId)
+        {
+            SetTopicIds(image, group);
+        }
+
+        return errors;
+    }
+
+    /// <summary>
+    /// Removes the groups whose offsets have yet to come from a mirror's source, and returns their errors. Consumers name their partitions;
     /// tools that ask for all offsets of a group never wait.
     /// </summary>
     private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeWaitingAsync(
@@ -102,27 +121,31 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             return [];
         }
 
-        var areCurrent = await Task.WhenAll(groups.Select(group => broker.TryRefreshOffsetsAsync(
-            group.GroupId,
-            isShare: false,
-            (group.Topics ?? []).SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition))))));
+        var areCurrent = await Task.WhenAll(groups.Select(TryRefreshFromMirrorAsync));
         var waiting = groups.Where((_, index) => !areCurrent[index]).ToHashSet();
         groups.RemoveAll(waiting.Contains);
         return waiting.Select(group => Reject(group, ErrorCode.CoordinatorLoadInProgress));
     }
 
+    private Task<bool> TryRefreshFromMirrorAsync(OffsetFetchRequest.OffsetFetchRequestGroup group)
+    {
+        var partitions = (group.Topics ?? [])
+            .SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition)));
+        return broker.TryRefreshOffsetsAsync(group.GroupId, isShare: false, partitions);
+    }
+
     /// <summary>
     /// Gives offsets in a topic that follows a mirror's source the present leader epoch. A consumer that waits beyond the end then notices a forced
-    /// switch, and continues at that end.
+    /// cutover, and continues at that end.
     /// </summary>
     private static void AddLeaderEpochs(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic)
     {
-        if ((image.FindTopic(topic.TopicId) ?? image.FindTopic(topic.Name)) is { } found
-            && ReadOnlyTopics.LetsWait(image, found.Id, checksEpochs: true))
+        var topicImage = image.FindTopic(topic.TopicId) ?? image.FindTopic(topic.Name);
+        if (topicImage is not null && ReadOnlyTopics.LetsWait(image, topicImage.Id, checksEpochs: true))
         {
             foreach (var partition in topic.Partitions.Where(partition => partition is { CommittedOffset: >= 0, CommittedLeaderEpoch: < 0 }))
             {
-                partition.CommittedLeaderEpoch = found.Find(partition.PartitionIndex)?.LeaderEpoch ?? -1;
+                partition.CommittedLeaderEpoch = topicImage.Find(partition.PartitionIndex)?.LeaderEpoch ?? -1;
             }
         }
     }
@@ -156,14 +179,25 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> WithoutStale(
         MetadataImage image, List<OffsetFetchResponse.OffsetFetchResponseTopics> topics, bool byId) =>
     [
-        .. topics.Where(topic => image.FindTopic(topic.Name) is { } current ? topic.TopicId == Guid.Empty || topic.TopicId == current.Id : !byId)
-            .GroupBy(topic => topic.Name).Select(entries => new OffsetFetchResponse.OffsetFetchResponseTopics
+        .. topics.Where(topic => !IsStaleTopic(image, topic, byId))
+            .GroupBy(topic => topic.Name)
+            .Select(entries => new OffsetFetchResponse.OffsetFetchResponseTopics
             {
                 Name = entries.Key,
                 TopicId = image.FindTopic(entries.Key)?.Id ?? Guid.Empty,
                 Partitions = [.. entries.SelectMany(topic => topic.Partitions)],
             })
     ];
+
+    private static bool IsStaleTopic(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic, bool byId)
+    {
+        if (image.FindTopic(topic.Name) is not { } current)
+        {
+            return byId;
+        }
+
+        return topic.TopicId != Guid.Empty && topic.TopicId != current.Id;
+    }
 
     private static OffsetFetchResponse.OffsetFetchResponseGroup Reject(OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
         new() { GroupId = group.GroupId, ErrorCode = error };

@@ -1,3 +1,4 @@
+using Milena.Metadata.Image;
 using Milena.Model;
 
 namespace Milena.Broker.Groups;
@@ -6,7 +7,7 @@ namespace Milena.Broker.Groups;
 public interface ISourceOffsets
 {
     /// <summary>Returns within seconds, and never faults.</summary>
-    /// <param name="partitions">Of the mirror's topics.</param>
+    /// <param name="partitions">Partitions of the mirror's topics.</param>
     /// <returns>False if the consumer has to ask again.</returns>
     Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions);
 }
@@ -14,7 +15,7 @@ public interface ISourceOffsets
 internal static class SourceOffsets
 {
     /// <inheritdoc cref="ISourceOffsets.TryRefreshAsync"/>
-    /// <param name="partitions">Of any topics: only those of mirrors that take the group count.</param>
+    /// <param name="partitions">Any partitions. Only those whose mirror copies this group are refreshed.</param>
     public static async Task<bool> TryRefreshOffsetsAsync(
         this BrokerContext broker, string group, bool isShare, IEnumerable<TopicPartition> partitions)
     {
@@ -24,10 +25,26 @@ internal static class SourceOffsets
         }
 
         var image = broker.Image;
-        var byMirror = partitions.Distinct().GroupBy(partition => image.FindTopic(partition.Topic) is { } topic
-            && topic.Find(partition.Partition) is not null ? image.Mirrors.Find(topic.Id)?.Mirror : null);
-        var areCurrent = await Task.WhenAll(byMirror.Where(mirror => mirror.Key is { } name && image.Mirrors.ByName[name].Settings.TakesGroup(group))
-            .Select(mirror => source.TryRefreshAsync(mirror.Key!, group, isShare, [.. mirror])));
+        var refreshes = new List<Task<bool>>();
+        foreach (var mirrorPartitions in partitions.Distinct().GroupBy(partition => FindMirrorName(image, partition)))
+        {
+            if (mirrorPartitions.Key is { } mirror && image.Mirrors.ByName[mirror].Settings.TakesGroup(group))
+            {
+                refreshes.Add(source.TryRefreshAsync(mirror, group, isShare, [.. mirrorPartitions]));
+            }
+        }
+
+        var areCurrent = await Task.WhenAll(refreshes);
         return !areCurrent.Contains(false);
+    }
+
+    private static string? FindMirrorName(MetadataImage image, TopicPartition partition)
+    {
+        if (image.FindTopic(partition.Topic) is not { } topic || topic.Find(partition.Partition) is null)
+        {
+            return null;
+        }
+
+        return image.Mirrors.Find(topic.Id)?.Mirror;
     }
 }

@@ -35,9 +35,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             return Failed(ErrorCode.UnsupportedVersion, $"Streams groups need level 1 of {Features.StreamsVersionName}: kafka-features raises it.");
         }
 
-        var topics = (request.Topology?.Subtopologies ?? []).SelectMany(part => part.SourceTopics.Concat(part.RepartitionSinkTopics)
-            .Concat(part.RepartitionSourceTopics.Concat(part.StateChangelogTopics).Select(topic => topic.Name)));
-        if (!topics.Distinct().All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
+        if (!GetTopologyTopics(request).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
         {
             return Failed(ErrorCode.TopicAuthorizationFailed);
         }
@@ -48,8 +46,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             return Failed(ErrorCode.InvalidRequest, "GroupId can't be empty.");
         }
 
-        var missing = new List<CreateTopicsRequest.CreatableTopic>();
-        var result = await routing.RequestAsync(context, request.GroupId, request, missing);
+        var missingTopics = new List<CreateTopicsRequest.CreatableTopic>();
+        var result = await routing.RequestAsync(context, request.GroupId, request, missingTopics);
         if (result.Response is not StreamsGroupHeartbeatResponse response)
         {
             return Failed(result.Error);
@@ -57,7 +55,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
 
         if (response.Status?.Find(status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics) is { } status)
         {
-            if (await CreateAsync(context, missing) is { Count: > 0 } failures)
+            var failures = await CreateAsync(context, missingTopics);
+            if (failures.Count > 0)
             {
                 status.StatusDetail = ErrorText.Clip(string.Join("; ", failures.Prepend(status.StatusDetail)));
             }
@@ -77,30 +76,52 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
     private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message = null) =>
         new() { ErrorCode = error, ErrorMessage = message, Status = [] };
 
+    private static IEnumerable<string> GetTopologyTopics(StreamsGroupHeartbeatRequest request) =>
+        (request.Topology?.Subtopologies ?? [])
+            .SelectMany(subtopology => subtopology.SourceTopics
+                .Concat(subtopology.RepartitionSinkTopics)
+                .Concat(subtopology.RepartitionSourceTopics.Select(topic => topic.Name))
+                .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name)))
+            .Distinct();
+
     /// <returns>Why topics were not created, in sentences for the member's log.</returns>
     private async Task<List<string>> CreateAsync(RequestContext context, List<CreateTopicsRequest.CreatableTopic> topics)
     {
         var failures = new List<string>();
-        if (context.TakeRejected(topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster) is { Count: > 0 } rejected)
+        var denied = context.TakeRejected(topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster);
+        if (denied.Count > 0)
         {
-            failures.Add($"This user lacks the Create permission for the internal topics {string.Join(", ", rejected.Select(topic => topic.Name))}.");
+            var names = string.Join(", ", denied.Select(topic => topic.Name));
+            failures.Add($"This user lacks the Create permission for the internal topics {names}.");
         }
 
         var quota = new MutationQuota(broker, context, strictFrom: 0);
-        if (quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions).Count > 0)
+        var overQuota = quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions);
+        if (overQuota.Count > 0)
         {
             failures.Add(MutationQuota.Exceeded);
         }
 
-        if (topics.Count > 0)
+        if (topics.Count == 0)
         {
-            var request = new CreateTopicsRequest { Topics = topics, TimeoutMs = CreationTimeoutMs };
-            var (response, error) = await ControllerCalls.RequestAsync(broker, request, CreationTimeoutMs);
-            response?.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
-            failures.AddRange(response is null
-                ? [$"Creation failed: {error}."]
-                : response.Topics.Where(topic => topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
-                    .Select(topic => $"Creation failed: {topic.Name} ({topic.ErrorMessage ?? topic.ErrorCode.ToString()})."));
+            return failures;
+        }
+
+        var request = new CreateTopicsRequest { Topics = topics, TimeoutMs = CreationTimeoutMs };
+        var (response, error) = await ControllerCalls.RequestAsync(broker, request, CreationTimeoutMs);
+        if (response is null)
+        {
+            failures.Add($"Creation failed: {error}.");
+            return failures;
+        }
+
+        foreach (var topic in response.Topics)
+        {
+            quota.RefundIfRefused(topic.Name, topic.ErrorCode);
+            if (topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
+            {
+                failures.Add($"Creation failed: {topic.Name} ({topic.ErrorMessage ?? topic.ErrorCode.ToString()}).");
+            }
         }
 
         return failures;
@@ -138,8 +159,11 @@ public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandl
         return new StreamsGroupDescribeResponse { Groups = groups };
     }
 
-    private static IEnumerable<string> TopicsOf(StreamsGroupDescribeResponse.DescribedGroup group) => (group.Topology?.Subtopologies ?? [])
-        .SelectMany(part => part.SourceTopics.Concat(part.RepartitionSinkTopics)
-            .Concat(part.RepartitionSourceTopics.Concat(part.StateChangelogTopics).Select(topic => topic.Name)))
-        .Distinct();
+    private static IEnumerable<string> TopicsOf(StreamsGroupDescribeResponse.DescribedGroup group) =>
+        (group.Topology?.Subtopologies ?? [])
+            .SelectMany(subtopology => subtopology.SourceTopics
+                .Concat(subtopology.RepartitionSinkTopics)
+                .Concat(subtopology.RepartitionSourceTopics.Select(topic => topic.Name))
+                .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name)))
+            .Distinct();
 }

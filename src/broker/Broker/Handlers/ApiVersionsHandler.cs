@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -15,11 +16,12 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
     /// </summary>
     private const short AdvertisedProduceMin = 0;
 
+    private const short ClientSoftwareVersion = 3;
     private const short LevelZeroVersion = 4;
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ApiVersionsRequest request)
     {
-        if (context.ApiVersion >= 3)
+        if (context.ApiVersion >= ClientSoftwareVersion)
         {
             if (!SoftwareText().IsMatch(request.ClientSoftwareName) || !SoftwareText().IsMatch(request.ClientSoftwareVersion))
             {
@@ -34,29 +36,46 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
         var isOwnClient = request.ClientSoftwareName == Wire.BrokerVersions.SoftwareName;
         return ResponseTo(new ApiVersionsResponse
         {
-            ApiKeys = [.. served().Where(api => isOwnClient || api.Key < ApiCatalog.FirstOwnKey).Select(api => new ApiVersionsResponse.ApiVersion
-            {
-                ApiKey = api.Key,
-                MinVersion = api.Key == (short)ApiKey.Produce ? AdvertisedProduceMin : api.MinVersion,
-                MaxVersion = api.MaxVersion,
-            })],
-            // Clients of version 3 or lower, such as Kafka's, fail on a feature whose lowest level is 0.
-            SupportedFeatures = [.. Features.Supported.Append(Features.Quorum)
-                .Where(feature => feature.Min > 0 || context.ApiVersion >= LevelZeroVersion)
-                .Select(feature => new ApiVersionsResponse.SupportedFeatureKey
-                {
-                    Name = feature.Name,
-                    MinVersion = feature.Min,
-                    MaxVersion = feature.Max,
-                })],
+            ApiKeys = [.. ListApis(isOwnClient)],
+            SupportedFeatures = [.. ListSupportedFeatures(context.ApiVersion)],
             FinalizedFeaturesEpoch = image.Offset,
-            FinalizedFeatures = [.. image.Features.Append(new(Features.Quorum.Name, Features.Quorum.Max))
-                .Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
-                {
-                    Name = feature.Key,
-                    MinVersionLevel = feature.Value,
-                    MaxVersionLevel = feature.Value,
-                })],
+            FinalizedFeatures = [.. ListFinalizedFeatures(image)],
+        });
+    }
+
+    private IEnumerable<ApiVersionsResponse.ApiVersion> ListApis(bool isOwnClient)
+    {
+        var visibleApis = served().Where(api => isOwnClient || api.Key < ApiCatalog.FirstOwnKey);
+        return visibleApis.Select(api => new ApiVersionsResponse.ApiVersion
+        {
+            ApiKey = api.Key,
+            MinVersion = api.Key == (short)ApiKey.Produce ? AdvertisedProduceMin : api.MinVersion,
+            MaxVersion = api.MaxVersion,
+        });
+    }
+
+    private static IEnumerable<ApiVersionsResponse.SupportedFeatureKey> ListSupportedFeatures(short version)
+    {
+        // Clients of version 3 or lower, such as Kafka's, fail on a feature whose lowest level is 0.
+        var features = Features.Supported
+            .Append(Features.Quorum)
+            .Where(feature => feature.Min > 0 || version >= LevelZeroVersion);
+        return features.Select(feature => new ApiVersionsResponse.SupportedFeatureKey
+        {
+            Name = feature.Name,
+            MinVersion = feature.Min,
+            MaxVersion = feature.Max,
+        });
+    }
+
+    private static IEnumerable<ApiVersionsResponse.FinalizedFeatureKey> ListFinalizedFeatures(MetadataImage image)
+    {
+        var levels = image.Features.Append(new(Features.Quorum.Name, Features.Quorum.Max));
+        return levels.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
+        {
+            Name = feature.Key,
+            MinVersionLevel = feature.Value,
+            MaxVersionLevel = feature.Value,
         });
     }
 

@@ -11,6 +11,7 @@ public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<De
 {
     private const sbyte Brokers = 1;
     private const sbyte Controllers = 2;
+    private const short FencedBrokersVersion = 2;
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeClusterRequest request)
     {
@@ -41,7 +42,7 @@ public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<De
                     Host = endPoint.Host,
                     Port = endPoint.Port,
                     Rack = registration.Rack,
-                    IsFenced = context.ApiVersion >= 2 && registration.Fenced
+                    IsFenced = context.ApiVersion >= FencedBrokersVersion && registration.Fenced
                 });
             }
         }
@@ -67,10 +68,13 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
 
         var response = new DescribeTopicPartitionsResponse();
         var rejected = new List<DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic>();
-        var remaining = Math.Clamp(request.ResponsePartitionLimit, 1, broker.Settings.GetInt("max.request.partition.size.limit"));
-        foreach (var name in names.Order(StringComparer.Ordinal).Where(name => cursor is null || string.CompareOrdinal(name, cursor.TopicName) >= 0))
+        var remainingPartitions = Math.Clamp(request.ResponsePartitionLimit, 1, broker.Settings.GetInt("max.request.partition.size.limit"));
+        var namesFromCursor = names
+            .Order(StringComparer.Ordinal)
+            .Where(name => cursor is null || string.CompareOrdinal(name, cursor.TopicName) >= 0);
+        foreach (var name in namesFromCursor)
         {
-            // Where the client names no topics, it is shown those that it may see, and refused nothing.
+            // A request for all topics omits the unauthorized ones without an error.
             if (request.Topics.Count == 0 && !context.WouldAllow(Operation.Describe, Resource.Topic(name)))
             {
                 continue;
@@ -84,18 +88,18 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
                 continue;
             }
 
-            if (remaining == 0)
+            if (remainingPartitions == 0)
             {
                 response.NextCursor = new() { TopicName = name, PartitionIndex = 0 };
                 break;
             }
 
-            var first = cursor?.TopicName == name ? cursor.PartitionIndex : 0;
-            var described = Describe(describer, name, first, remaining, out var next);
+            var firstPartition = cursor?.TopicName == name ? cursor.PartitionIndex : 0;
+            var described = Describe(describer, name, firstPartition, remainingPartitions, out var nextPartition);
             described.TopicAuthorizedOperations = context.AuthorizedOperations(Resource.Topic(name));
             response.Topics.Add(described);
-            remaining -= described.Partitions.Count;
-            if (next is { } partition)
+            remainingPartitions -= described.Partitions.Count;
+            if (nextPartition is { } partition)
             {
                 response.NextCursor = new() { TopicName = name, PartitionIndex = partition };
                 break;
@@ -111,9 +115,9 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
     }
 
     private DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Describe(
-        TopicDescriber describer, string name, int first, int limit, out int? next)
+        TopicDescriber describer, string name, int firstPartition, int limit, out int? nextPartition)
     {
-        next = null;
+        nextPartition = null;
         var described = new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
         {
             Name = name,
@@ -132,13 +136,17 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
         }
 
         described.TopicId = topic.Id;
-        var end = Math.Min(topic.Partitions.Length, first + limit);
-        for (var index = first; index < end; index++)
+        var end = Math.Min(topic.Partitions.Length, firstPartition + limit);
+        for (var index = firstPartition; index < end; index++)
         {
             described.Partitions.Add(describer.Describe(topic.Partitions[index], index));
         }
 
-        next = end < topic.Partitions.Length ? end : null;
+        if (end < topic.Partitions.Length)
+        {
+            nextPartition = end;
+        }
+
         return described;
     }
 }

@@ -34,14 +34,16 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
 
-        // A sink needs the forks to tell records apart, and may have no other right than to read them. So may a producer of schedules.
+        // Sinks need a topic's forks to tell records apart, and producers of schedules need its target. Such clients
+        // may lack DescribeConfigs, so Describe is enough for these two settings.
         var isForClients =
             resource is { ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting or Schedules.TargetSetting] };
         var operation = isForClients ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
-            (result.ErrorCode, result.ErrorMessage) = (rejection, RequestAuthorization.Explain(rejection));
+            result.ErrorCode = rejection;
+            result.ErrorMessage = RequestAuthorization.Explain(rejection);
             return result;
         }
 
@@ -54,8 +56,17 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             return result;
         }
 
+        var configs = ResolveConfigs(target)
+            .Where(config => IsRequested(config, resource.ConfigurationKeys))
+            .OrderBy(config => config.Definition.Name, StringComparer.Ordinal);
+        result.Configs.AddRange(configs.Select(config => Describe(config, target.Type, request)));
+        return result;
+    }
+
+    private IEnumerable<ResolvedConfig> ResolveConfigs(ConfigResource target)
+    {
         var image = broker.Image;
-        var configs = target switch
+        return target switch
         {
             { Type: ConfigResourceType.Group } => SettingTable.Group.All.Select(definition => broker.Configs.Group(image, target.Name, definition)),
             { Type: ConfigResourceType.Topic } => SettingTable.Topic.All.Select(definition => broker.Configs.Topic(image, target.Name, definition)),
@@ -67,35 +78,63 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
                 .Select(definition => broker.Configs.Broker(image, definition))
                 .Concat(LeftTierStoreOf(broker)),
         };
-        result.Configs.AddRange(configs
-            .Where(config => resource.ConfigurationKeys is null or []
-                ? !config.Definition.IsBeyondKafka
-                    || (config.Source != ConfigSource.Default && !TopicSettingRules.Unlisted.Contains(config.Definition.Name))
-                : resource.ConfigurationKeys.Contains(config.Definition.Name))
-            .OrderBy(config => config.Definition.Name, StringComparer.Ordinal)
-            .Select(config => Describe(config, target.Type, request)));
-        return result;
+    }
+
+    private static bool IsRequested(ResolvedConfig config, List<string>? requestedNames)
+    {
+        var definition = config.Definition;
+        if (requestedNames is { Count: > 0 })
+        {
+            return requestedNames.Contains(definition.Name);
+        }
+
+        if (!definition.IsBeyondKafka)
+        {
+            return true;
+        }
+
+        return config.Source != ConfigSource.Default && !TopicSettingRules.Unlisted.Contains(definition.Name);
     }
 
     private (ErrorCode Error, string? Message) Check(ConfigResource target) => target.Type switch
     {
-        ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
-        ConfigResourceType.Topic when broker.Image.FindTopic(target.Name) is null =>
-            (ErrorCode.UnknownTopicOrPartition, $"The topic '{target.Name}' does not exist."),
-        ConfigResourceType.Topic => (ErrorCode.None, null),
-        ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest,
-            "The request names no group. Groups have no shared default settings."),
-        ConfigResourceType.Group => (ErrorCode.None, null),
-        ConfigResourceType.ClientMetrics when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "A subscription needs a name."),
-        ConfigResourceType.ClientMetrics => (ErrorCode.None, null),
-        ConfigResourceType.Broker when target.Name.Length == 0 => (ErrorCode.None, null),
-        ConfigResourceType.Broker when target.Name == broker.BrokerId.ToString(CultureInfo.InvariantCulture) => (ErrorCode.None, null),
-        ConfigResourceType.Broker => (ErrorCode.InvalidRequest,
-            $"This is broker {broker.BrokerId}, and the request names '{target.Name}'. Ask that broker, or give an empty name for the defaults of "
-                + "all."),
+        ConfigResourceType.Topic => ValidateTopicName(target.Name),
+        ConfigResourceType.Broker => ValidateBrokerName(target.Name),
         ConfigResourceType.BrokerLogger => LoggerConfigs.Check(broker, target.Name),
+        ConfigResourceType.Group when target.Name.Length == 0 =>
+            (ErrorCode.InvalidRequest, "The request names no group. Groups have no shared default settings."),
+        ConfigResourceType.ClientMetrics when target.Name.Length == 0 =>
+            (ErrorCode.InvalidRequest, "A subscription needs a name."),
+        ConfigResourceType.Group or ConfigResourceType.ClientMetrics => (ErrorCode.None, null),
         _ => (ErrorCode.InvalidRequest, $"Unsupported resource type: {(sbyte)target.Type}"),
     };
+
+    private (ErrorCode Error, string? Message) ValidateTopicName(string name)
+    {
+        if (!TopicNames.TryValidate(name, out var problem))
+        {
+            return (ErrorCode.InvalidTopicException, problem);
+        }
+
+        if (broker.Image.FindTopic(name) is null)
+        {
+            return (ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' does not exist.");
+        }
+
+        return (ErrorCode.None, null);
+    }
+
+    private (ErrorCode Error, string? Message) ValidateBrokerName(string name)
+    {
+        if (name.Length == 0 || name == broker.BrokerId.ToString(CultureInfo.InvariantCulture))
+        {
+            return (ErrorCode.None, null);
+        }
+
+        var message = $"This is broker {broker.BrokerId}, and the request names '{name}'. "
+            + "Ask that broker, or give an empty name for the defaults of all.";
+        return (ErrorCode.InvalidRequest, message);
+    }
 
     private static IEnumerable<SettingDefinition> Temporary(MetadataImage image, ConfigResource target) =>
         image.ConfigOf(target).Keys.Union(image.ConfigOf(ConfigResource.AllBrokers).Keys)
@@ -103,8 +142,16 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             .Select(name => DynamicBrokerSettings.Find(name)!);
 
     /// <summary>Reported only to clients that ask for it by name, like all defaults that Kafka does not have.</summary>
-    private static IEnumerable<ResolvedConfig> LeftTierStoreOf(BrokerContext broker) => broker.LeftTierStore() is not { } place ? []
-        : [new ResolvedConfig(new SettingDefinition(LeftTierStore.Setting, SettingType.String, null, "", []), place, ConfigSource.Default, [])];
+    private static IEnumerable<ResolvedConfig> LeftTierStoreOf(BrokerContext broker)
+    {
+        if (broker.LeftTierStore() is not { } location)
+        {
+            return [];
+        }
+
+        var definition = new SettingDefinition(LeftTierStore.Setting, SettingType.String, null, "", []);
+        return [new ResolvedConfig(definition, location, ConfigSource.Default, [])];
+    }
 
     /// <summary>A setting that only a later version knows is reported as a secret, which it may be.</summary>
     private static ResolvedConfig DefaultOfAllBrokers(string name, string value) => new(
@@ -118,38 +165,42 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         var name = config.Definition.Name;
         var isDynamic = DynamicBrokerSettings.Contains(name) || DynamicBrokerSettings.NeedsListenerPrefix(name);
-        var secret = config.Definition.IsSensitive;
-        string? Display(string? value) => secret || value is null ? null : config.Definition.Spell(value);
-        return new()
+        var result = new DescribeConfigsResponse.DescribeConfigsResourceResult
         {
             Name = name,
-            Value = Display(config.Value),
+            Value = FormatValue(config.Definition, config.Value),
             ReadOnly = type == ConfigResourceType.Broker && !isDynamic,
             ConfigSource = (sbyte)config.Source,
-            IsSensitive = secret,
+            IsSensitive = config.Definition.IsSensitive,
             ConfigType = (sbyte)config.Definition.Type,
             Documentation = request.IncludeDocumentation ? DocumentationOf(config, type) : null,
-            Synonyms = request.IncludeSynonyms
-                ? [.. config.Synonyms.Select(synonym => new DescribeConfigsResponse.DescribeConfigsSynonym
-                {
-                    Name = synonym.Name,
-                    Value = Display(synonym.Value),
-                    Source = (sbyte)synonym.Source,
-                })]
-                : [],
+            Synonyms = [],
         };
+        if (request.IncludeSynonyms)
+        {
+            foreach (var synonym in config.Synonyms)
+            {
+                var value = FormatValue(config.Definition, synonym.Value);
+                result.Synonyms.Add(new() { Name = synonym.Name, Value = value, Source = (sbyte)synonym.Source });
+            }
+        }
+
+        return result;
     }
+
+    private static string? FormatValue(SettingDefinition definition, string? value) =>
+        definition.IsSensitive || value is null ? null : definition.Spell(value);
 
     /// <summary>If a value has no effect, the text says only that: <c>milena config set</c> takes its beginning for a warning.</summary>
     private static string? DocumentationOf(ResolvedConfig config, ConfigResourceType type)
     {
-        string? Find(SettingTable table) => SettingDescriptions.Find(table, config.Definition.Name)?.ToString();
+        string? FindDescription(SettingTable table) => SettingDescriptions.Find(table, config.Definition.Name)?.ToString();
         return type switch
         {
-            ConfigResourceType.Broker => config.NoEffectReason ?? Find(SettingTable.Broker),
-            ConfigResourceType.Topic => Find(SettingTable.Topic),
-            ConfigResourceType.Group => Find(SettingTable.Group),
-            ConfigResourceType.ClientMetrics => Find(SettingTable.ClientMetrics),
+            ConfigResourceType.Broker => config.NoEffectReason ?? FindDescription(SettingTable.Broker),
+            ConfigResourceType.Topic => FindDescription(SettingTable.Topic),
+            ConfigResourceType.Group => FindDescription(SettingTable.Group),
+            ConfigResourceType.ClientMetrics => FindDescription(SettingTable.ClientMetrics),
             _ => null,
         };
     }
@@ -173,21 +224,39 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListConfigResourcesRequest request)
     {
-        var wanted = context.ApiVersion < TypesVersion ? [ConfigResourceType.ClientMetrics]
-            : request.ResourceTypes.Count == 0 ? Types
-            : [.. request.ResourceTypes.Select(type => (ConfigResourceType)type).Distinct()];
-        if (wanted.Except(Types).Any())
+        var requestedTypes = GetRequestedTypes(request, context.ApiVersion);
+        if (requestedTypes.Except(Types).Any())
         {
             return ResponseTo(new ListConfigResourcesResponse { ErrorCode = ErrorCode.UnsupportedVersion });
         }
 
         var image = broker.Image;
         var listener = context.Connection.ListenerName;
-        return ResponseTo(new ListConfigResourcesResponse
+        var response = new ListConfigResourcesResponse();
+        foreach (var type in requestedTypes)
         {
-            ConfigResources = [.. wanted.SelectMany(type => NamesOf(image, type, listener).Select(name =>
-                new ListConfigResourcesResponse.ConfigResource { ResourceName = name, ResourceType = (sbyte)type }))],
-        });
+            foreach (var name in NamesOf(image, type, listener))
+            {
+                response.ConfigResources.Add(new() { ResourceName = name, ResourceType = (sbyte)type });
+            }
+        }
+
+        return ResponseTo(response);
+    }
+
+    private static ConfigResourceType[] GetRequestedTypes(ListConfigResourcesRequest request, short version)
+    {
+        if (version < TypesVersion)
+        {
+            return [ConfigResourceType.ClientMetrics];
+        }
+
+        if (request.ResourceTypes.Count == 0)
+        {
+            return Types;
+        }
+
+        return [.. request.ResourceTypes.Select(type => (ConfigResourceType)type).Distinct()];
     }
 
     protected override IResponseMessage Reject(ListConfigResourcesRequest request, short version, ErrorCode error) =>
@@ -222,10 +291,8 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         }
 
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        return new IncrementalAlterConfigsResponse
-        {
-            Responses = CordonChecks.Merge(localResults, response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error)))
-        };
+        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error));
+        return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(localResults, forwardedResults) };
     }
 
     /// <returns>Null if the controller decides.</returns>
@@ -247,7 +314,8 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         var reason = resource.Configs
             .Where(config => config.Name == CordonedLogDirs.Setting)
             .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, config.ConfigOperation, config.Value))
-            .FirstOrDefault(reason => reason is not null) ?? BrokerSettingChecks.Check(broker, context, resource);
+            .FirstOrDefault(cordonError => cordonError is not null);
+        reason ??= BrokerSettingChecks.Check(broker, context, resource);
         return reason is null ? null : Result(resource, ErrorCode.InvalidRequest, reason);
     }
 
@@ -274,10 +342,8 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
             ValidateOnly = request.ValidateOnly
         };
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        return new AlterConfigsResponse
-        {
-            Responses = CordonChecks.Merge(rejected, response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error)))
-        };
+        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error));
+        return new AlterConfigsResponse { Responses = CordonChecks.Merge(rejected, forwardedResults) };
     }
 
     /// <returns>Null if the controller decides.</returns>
@@ -289,11 +355,12 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
             return Result(resource, rejection, RequestAuthorization.Explain(rejection));
         }
 
-        var message = resource.Configs
+        var settingError = BrokerSettingChecks.Check(broker, context, resource);
+        var cordonError = resource.Configs
             .Where(config => config.Name == CordonedLogDirs.Setting)
             .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, CordonChecks.Set, config.Value))
-            .Append(BrokerSettingChecks.Check(broker, context, resource))
-            .FirstOrDefault(message => message is not null);
+            .FirstOrDefault(error => error is not null);
+        var message = cordonError ?? settingError;
         return message is null ? null : Result(resource, ErrorCode.InvalidRequest, message);
     }
 

@@ -16,16 +16,26 @@ internal static class CordonChecks
     /// <returns>The reason for a rejection; null if the controller may decide.</returns>
     public static string? Validate(BrokerContext broker, sbyte type, string resource, sbyte operation, string? given)
     {
-        if ((ConfigResourceType)type != ConfigResourceType.Broker || resource.Length == 0 || given is null || operation is not (Set or Append))
+        var targetsOneBroker = (ConfigResourceType)type == ConfigResourceType.Broker && resource.Length > 0;
+        var addsValue = operation is Set or Append;
+        if (!targetsOneBroker || !addsValue || given is null)
         {
             return null;
         }
 
         var before = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Broker, resource)).GetValueOrDefault(CordonedLogDirs.Setting) ?? "";
         var after = operation == Append ? $"{before},{given}" : given;
-        return resource == broker.BrokerId.ToString(CultureInfo.InvariantCulture) ? CordonedLogDirs.Check(after, broker.Replicas.LogDirectories.Paths)
-            : CordonedLogDirs.OnlyUncordons(before, after) ? null
-            : $"Broker {resource} itself has to be asked for {CordonedLogDirs.Setting}: no other one knows its log directories.";
+        if (resource == broker.BrokerId.ToString(CultureInfo.InvariantCulture))
+        {
+            return CordonedLogDirs.Check(after, broker.Replicas.LogDirectories.Paths);
+        }
+
+        if (CordonedLogDirs.OnlyUncordons(before, after))
+        {
+            return null;
+        }
+
+        return $"Broker {resource} itself has to be asked for {CordonedLogDirs.Setting}: no other one knows its log directories.";
     }
 
     /// <summary>Merges this broker's own responses and the controller's, in the order of the request.</summary>
@@ -33,8 +43,24 @@ internal static class CordonChecks
     public static List<T> Merge<T>(IReadOnlyList<T?> rejected, IEnumerable<T> responded)
         where T : class
     {
-        using var rest = responded.GetEnumerator();
-        return [.. rejected.Select(
-            item => item ?? (rest.MoveNext() ? rest.Current : throw new InvalidOperationException("The controller's response omits a resource.")))];
+        using var controllerResults = responded.GetEnumerator();
+        var merged = new List<T>(rejected.Count);
+        foreach (var localResult in rejected)
+        {
+            if (localResult is not null)
+            {
+                merged.Add(localResult);
+                continue;
+            }
+
+            if (!controllerResults.MoveNext())
+            {
+                throw new InvalidOperationException("The controller's response omits a resource.");
+            }
+
+            merged.Add(controllerResults.Current);
+        }
+
+        return merged;
     }
 }

@@ -31,7 +31,7 @@ public sealed class ElectLeadersHandler(BrokerContext broker) : GuardedApiHandle
     };
 }
 
-/// <summary>Forgets a broker that does not come back, through the controller.</summary>
+/// <summary>Unregisters a broker that is permanently gone, through the controller.</summary>
 public sealed class UnregisterBrokerHandler(BrokerContext broker) : ForwardingHandler<UnregisterBrokerRequest>(
     broker, ApiKey.UnregisterBroker, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {

@@ -19,8 +19,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     internal const long EarliestPendingUpload = -6;
     private const short LeaderEpochVersion = 4;
     private const short OffsetNotAvailableVersion = 5;
+    private const sbyte ReadCommittedLevel = 1;
 
-    /// <summary>A client's replica id: it sees what is committed. A debugging consumer (-2) sees all that is here.</summary>
+    /// <summary>A consumer sees only committed records. A debugging consumer (-2) sees the whole log.</summary>
     private const int Consumer = -1;
 
     private readonly TieredOffsets _tiered = new(broker);
@@ -28,48 +29,55 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListOffsetsRequest request)
     {
         var response = new ListOffsetsResponse();
-        var tiered = new List<Func<CancellationToken, Task>>();
-        var repeated = request.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition.PartitionIndex)))
-            .GroupBy(entry => entry).Where(group => group.Count() > 1).Select(group => group.Key).ToHashSet();
+        var tieredLookups = new List<Func<CancellationToken, Task>>();
+        var duplicates = FindDuplicatePartitions(request);
         foreach (var topic in request.Topics)
         {
-            var responses = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Name };
+            var topicResponse = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Name };
             var error = context.Check(Operation.Describe, Resource.Topic(topic.Name));
             foreach (var partition in topic.Partitions)
             {
                 if (error != ErrorCode.None)
                 {
-                    responses.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
+                    topicResponse.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
                 }
-                else if (!repeated.Contains((topic.Name, partition.PartitionIndex)))
+                else if (!duplicates.Contains((topic.Name, partition.PartitionIndex)))
                 {
-                    responses.Partitions.Add(TryFind(request, topic.Name, partition, context.ApiVersion, tiered));
+                    topicResponse.Partitions.Add(TryFind(request, topic.Name, partition, context.ApiVersion, tieredLookups));
                 }
-                else if (responses.Partitions.TrueForAll(result => result.PartitionIndex != partition.PartitionIndex))
+                else if (topicResponse.Partitions.TrueForAll(result => result.PartitionIndex != partition.PartitionIndex))
                 {
-                    responses.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.InvalidRequest });
+                    topicResponse.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.InvalidRequest });
                 }
             }
 
-            response.Topics.Add(responses);
+            response.Topics.Add(topicResponse);
         }
 
-        if (tiered.Count > 0)
+        if (tieredLookups.Count > 0)
         {
-            await _tiered.AllAsync(tiered, request.TimeoutMs);
+            await _tiered.AllAsync(tieredLookups, request.TimeoutMs);
         }
 
         return response;
     }
 
-    /// <param name="tiered">Collects the lookups in the tiered storage that must still complete the response.</param>
+    private static HashSet<(string Topic, int Partition)> FindDuplicatePartitions(ListOffsetsRequest request) =>
+        request.Topics
+            .SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition.PartitionIndex)))
+            .GroupBy(partition => partition)
+            .Where(occurrences => occurrences.Count() > 1)
+            .Select(occurrences => occurrences.Key)
+            .ToHashSet();
+
+    /// <param name="tieredLookups">Collects the lookups in the tiered storage that must still complete the response.</param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse TryFind(
-        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version,
-        List<Func<CancellationToken, Task>> tiered)
+        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version,
+        List<Func<CancellationToken, Task>> tieredLookups)
     {
         try
         {
-            var response = Find(request, topic, wanted, version, out var replica);
+            var response = Find(request, topic, partition, version, out var replica);
             if (version < LeaderEpochVersion)
             {
                 response.LeaderEpoch = -1;
@@ -77,14 +85,14 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
             if (request.ReplicaId == Consumer && replica is { Log.Settings.RemoteStorageEnable: true })
             {
-                tiered.Add(cancellationToken => AddTieredAsync(replica, wanted.Timestamp, response, version, cancellationToken));
+                tieredLookups.Add(cancellationToken => AddTieredAsync(replica, partition.Timestamp, response, version, cancellationToken));
             }
 
             return response;
         }
         catch (LogIOException)
         {
-            return new() { PartitionIndex = wanted.PartitionIndex, ErrorCode = ErrorCode.KafkaStorageError };
+            return new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.KafkaStorageError };
         }
     }
 
@@ -94,7 +102,10 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     {
         if (!await _tiered.TryAddAsync(replica, timestamp, response, cancellationToken))
         {
-            (response.Offset, response.Timestamp, response.LeaderEpoch, response.ErrorCode) = (-1, -1, -1, NotAvailable(version));
+            response.Offset = -1;
+            response.Timestamp = -1;
+            response.LeaderEpoch = -1;
+            response.ErrorCode = NotAvailable(version);
         }
 
         if (version < LeaderEpochVersion)
@@ -105,13 +116,18 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
     /// <param name="replica">Null where the response is an error that has nothing to do with what the partition holds.</param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse Find(
-        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version, out Replica? replica)
+        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version, out Replica? replica)
     {
-        var response = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = wanted.PartitionIndex };
+        var response = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = partition.PartitionIndex };
         replica = null;
-        response.ErrorCode = IsServed(wanted.Timestamp, version)
-            ? broker.FindLeader(new TopicPartition(topic, wanted.PartitionIndex), wanted.CurrentLeaderEpoch, out replica)
-            : ErrorCode.UnsupportedVersion;
+        if (!IsServed(partition.Timestamp, version))
+        {
+            response.ErrorCode = ErrorCode.UnsupportedVersion;
+            return response;
+        }
+
+        var topicPartition = new TopicPartition(topic, partition.PartitionIndex);
+        response.ErrorCode = broker.FindLeader(topicPartition, partition.CurrentLeaderEpoch, out replica);
         if (response.ErrorCode != ErrorCode.None)
         {
             replica = null;
@@ -119,15 +135,13 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         }
 
         var log = replica!.Log;
-        var end = request.ReplicaId != Consumer ? log.LogEndOffset
-            : request.IsolationLevel == 1 ? replica.LastStableOffset
-            : replica.HighWatermark;
+        var end = GetReadableEndOffset(request, replica, log);
         // Compare the high watermark, not the last stable offset: an open transaction from an earlier epoch holds back the end for read_committed
         // clients, but that end is still known.
-        var isBehind = request.ReplicaId == Consumer && replica.HighWatermark < EpochStartOf(replica);
-        switch (wanted.Timestamp)
+        var isHighWatermarkStale = request.ReplicaId == Consumer && replica.HighWatermark < EpochStartOf(replica);
+        switch (partition.Timestamp)
         {
-            case Latest when isBehind:
+            case Latest when isHighWatermarkStale:
                 response.ErrorCode = NotAvailable(version);
                 break;
             case Latest:
@@ -136,13 +150,14 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 break;
             case Earliest or EarliestLocal:
                 var (epochs, start) = replica.History;
-                (response.Offset, response.LeaderEpoch) = (start, epochs.EpochOf(start) ?? -1);
+                response.Offset = start;
+                response.LeaderEpoch = epochs.EpochOf(start) ?? -1;
                 break;
             case LatestTiered or EarliestPendingUpload:
                 // Where nothing is tiered, the response for both is "no such offset".
                 break;
             default:
-                var found = wanted.Timestamp == MaxTimestamp ? log.FindMaxTimestamp() : log.FindByTimestamp(wanted.Timestamp, end);
+                var found = partition.Timestamp == MaxTimestamp ? log.FindMaxTimestamp() : log.FindByTimestamp(partition.Timestamp, end);
                 // An offset that consumers may not read yet does not exist for them yet.
                 if (found.IsFound && found.Offset < end)
                 {
@@ -150,7 +165,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                     response.Timestamp = found.TimestampMs;
                     response.LeaderEpoch = found.LeaderEpoch;
                 }
-                else if (isBehind)
+                else if (isHighWatermarkStale)
                 {
                     response.ErrorCode = NotAvailable(version);
                 }
@@ -161,12 +176,29 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         return response;
     }
 
+    private static long GetReadableEndOffset(ListOffsetsRequest request, Replica replica, Log log)
+    {
+        if (request.ReplicaId != Consumer)
+        {
+            return log.LogEndOffset;
+        }
+
+        return request.IsolationLevel == ReadCommittedLevel ? replica.LastStableOffset : replica.HighWatermark;
+    }
+
     /// <summary>
     /// The start offset of the leader's epoch. A new leader does not know at once how far its predecessor had committed. Until its high watermark
     /// reaches this offset, it could report an end before one that the client got earlier (KIP-207).
     /// </summary>
-    private static long EpochStartOf(Replica replica) =>
-        replica.History.Epochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch ? last.StartOffset : 0;
+    private static long EpochStartOf(Replica replica)
+    {
+        if (replica.History.Epochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch)
+        {
+            return last.StartOffset;
+        }
+
+        return 0;
+    }
 
     private static ErrorCode NotAvailable(short version) =>
         version >= OffsetNotAvailableVersion ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
@@ -196,23 +228,44 @@ public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandl
             var results = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult { Topic = topic.Topic };
             foreach (var partition in topic.Partitions)
             {
-                var result = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = partition.Partition };
-                Replica? replica = null;
-                result.ErrorCode = error != ErrorCode.None ? error
-                    : broker.FindLeader(new TopicPartition(topic.Topic, partition.Partition), partition.CurrentLeaderEpoch, out replica);
-                if (result.ErrorCode == ErrorCode.None)
+                if (error != ErrorCode.None)
                 {
-                    (result.LeaderEpoch, result.EndOffset) = request.ReplicaId < 0
-                        ? MirroredEpochs.EndOf(broker.Image, replica!, partition.LeaderEpoch)
-                        : replica!.EndOffsetForEpoch(partition.LeaderEpoch);
+                    results.Partitions.Add(new() { Partition = partition.Partition, ErrorCode = error });
+                    continue;
                 }
 
-                results.Partitions.Add(result);
+                results.Partitions.Add(FindEpochEnd(topic.Topic, partition, isConsumer: request.ReplicaId < 0));
             }
 
             response.Topics.Add(results);
         }
 
         return ResponseTo(response);
+    }
+
+    private OffsetForLeaderEpochResponse.EpochEndOffset FindEpochEnd(
+        string topic, OffsetForLeaderEpochRequest.OffsetForLeaderPartition partition, bool isConsumer)
+    {
+        var result = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = partition.Partition };
+        var topicPartition = new TopicPartition(topic, partition.Partition);
+        result.ErrorCode = broker.FindLeader(topicPartition, partition.CurrentLeaderEpoch, out var replica);
+        if (result.ErrorCode != ErrorCode.None)
+        {
+            return result;
+        }
+
+        EpochEnd epochEnd;
+        if (isConsumer)
+        {
+            epochEnd = MirroredEpochs.EndOf(broker.Image, replica!, partition.LeaderEpoch);
+        }
+        else
+        {
+            epochEnd = replica!.EndOffsetForEpoch(partition.LeaderEpoch);
+        }
+
+        result.LeaderEpoch = epochEnd.Epoch;
+        result.EndOffset = epochEnd.EndOffset;
+        return result;
     }
 }

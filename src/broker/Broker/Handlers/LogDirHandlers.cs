@@ -14,15 +14,17 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeLogDirsRequest request)
     {
-        var wanted = request.Topics?.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+        var partitionFilter = request.Topics?.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
             .ToHashSet();
         var directories = broker.Replicas.LogDirectories;
         var cordoned = broker.Replicas.CordonedDirectories;
         var response = new DescribeLogDirsResponse();
         response.Results.AddRange(directories.Failures.Select(failure => Failed(failure.Key)));
-        response.Results.AddRange(
-            directories.All.Where(directory => !directories.IsOffline(directory.FullPath))
-                .Select(directory => Describe(directory, wanted, cordoned.Contains(directory.FullPath))));
+        foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
+        {
+            response.Results.Add(Describe(directory, partitionFilter, cordoned.Contains(directory.FullPath)));
+        }
+
         return ResponseTo(response);
     }
 
@@ -32,25 +34,27 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
     private static DescribeLogDirsResponse.DescribeLogDirsResult Failed(string path) =>
         new() { LogDir = path, ErrorCode = ErrorCode.KafkaStorageError };
 
-    private DescribeLogDirsResponse.DescribeLogDirsResult Describe(LogDirectory directory, HashSet<TopicPartition>? wanted, bool isCordoned)
+    private DescribeLogDirsResponse.DescribeLogDirsResult Describe(LogDirectory directory, HashSet<TopicPartition>? partitionFilter, bool isCordoned)
     {
         try
         {
             var (total, usable) = directory.Space();
             var partitions = CurrentLogs(directory).Concat(FutureLogs(directory))
-                .Where(log => wanted is null || wanted.Contains(log.Partition));
+                .Where(log => partitionFilter is null || partitionFilter.Contains(log.Partition));
+            var topics = partitions
+                .GroupBy(entry => entry.Partition.Topic)
+                .Select(topic => new DescribeLogDirsResponse.DescribeLogDirsTopic
+                {
+                    Name = topic.Key,
+                    Partitions = [.. topic.Select(entry => entry.Described)],
+                });
             return new()
             {
                 LogDir = directory.FullPath,
                 TotalBytes = total,
                 UsableBytes = usable,
                 IsCordoned = isCordoned,
-                Topics = [.. partitions.GroupBy(partition => partition.Partition.Topic)
-                    .Select(topic => new DescribeLogDirsResponse.DescribeLogDirsTopic
-                {
-                    Name = topic.Key,
-                    Partitions = [.. topic.Select(entry => entry.Described)],
-                })],
+                Topics = [.. topics],
             };
         }
         catch (LogIOException)

@@ -16,14 +16,29 @@ internal static class LoggerConfigs
     /// <summary>Kafka's names, indexed by <see cref="LogLevel"/>.</summary>
     private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
-    public static (ErrorCode Error, string? Message) Check(BrokerContext broker, string resource) =>
-        resource != broker.BrokerId.ToString(CultureInfo.InvariantCulture)
-            ? (ErrorCode.InvalidRequest, $"This is broker {broker.BrokerId}, and the request names '{resource}'. Ask that broker for its loggers.")
-            : broker.LogLevels is null ? (ErrorCode.InvalidRequest, "The program that hosts this broker sets its log levels.")
-            : (ErrorCode.None, null);
+    public static (ErrorCode Error, string? Message) Check(BrokerContext broker, string resource)
+    {
+        if (resource != broker.BrokerId.ToString(CultureInfo.InvariantCulture))
+        {
+            return (ErrorCode.InvalidRequest, $"This is broker {broker.BrokerId}, and the request names '{resource}'. Ask that broker for its loggers.");
+        }
 
-    public static IEnumerable<ResolvedConfig> Describe(LogLevels levels) => levels.All.Select(logger => new ResolvedConfig(
-        new SettingDefinition(logger.Key, SettingType.String, null, "", []), Names[(int)logger.Value.Level], ConfigSource.DynamicBrokerLogger, []));
+        if (broker.LogLevels is null)
+        {
+            return (ErrorCode.InvalidRequest, "The program that hosts this broker sets its log levels.");
+        }
+
+        return (ErrorCode.None, null);
+    }
+
+    public static IEnumerable<ResolvedConfig> Describe(LogLevels levels)
+    {
+        foreach (var (name, logger) in levels.All)
+        {
+            var definition = new SettingDefinition(name, SettingType.String, null, "", []);
+            yield return new ResolvedConfig(definition, Names[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
+        }
+    }
 
     /// <summary>Applies all changes of the resource, or none.</summary>
     public static (ErrorCode Error, string? Message) Alter(
@@ -59,12 +74,16 @@ internal static class LoggerConfigs
                 return (ErrorCode.InvalidConfig, $"'{config.Value}' is no level for {config.Name}: it takes one of {string.Join(", ", Names)}.");
             }
 
-            changes.Add((logger, config.ConfigOperation == Set ? (LogLevel)level : null));
+            LogLevel? newLevel = config.ConfigOperation == Set ? (LogLevel)level : null;
+            changes.Add((logger, newLevel));
         }
 
         if (!validateOnly)
         {
-            changes.ForEach(change => change.Logger.Own = change.Level);
+            foreach (var change in changes)
+            {
+                change.Logger.Own = change.Level;
+            }
         }
 
         return (ErrorCode.None, null);

@@ -19,12 +19,13 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 {
     /// <summary>Versions 10 and 11 carry topic ids, but a request by id is only understood from 12 on.</summary>
     private const short TopicIdVersion = 12;
+    private const short AutoCreationFlagVersion = 4;
     private const short FirstOperationsVersion = 8;
     private const short LastClusterOperationsVersion = 10;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, MetadataRequest request)
     {
-        if (context.ApiVersion < TopicIdVersion && request.Topics?.Exists(topic => topic.TopicId != Guid.Empty || topic.Name is null) == true)
+        if (context.ApiVersion < TopicIdVersion && request.Topics?.Exists(IsRequestedById) == true)
         {
             return new MetadataResponse
             {
@@ -38,8 +39,9 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         }
 
         // Version 0 knows no null list: there an empty one asks for all topics, later it asks for none.
-        var wantsAll = request.Topics is null || (context.ApiVersion == 0 && request.Topics.Count == 0);
-        var rejected = wantsAll ? NoErrors : await CreateMissingAsync(context, request);
+        var isLegacyWildcard = context.ApiVersion == 0 && request.Topics is [];
+        var wantsAll = request.Topics is null || isLegacyWildcard;
+        var creationErrors = wantsAll ? NoErrors : await CreateMissingAsync(context, request);
         var outages = request.Topics is { Count: > 0 } ? broker.Replicas.LeaderOutages : [];
         foreach (var outage in outages)
         {
@@ -53,8 +55,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             ControllerId = image.Brokers.Values.FirstOrDefault(registration => !registration.Fenced)?.Id ?? -1,
         };
         // If one response both replaces a leader and omits its broker, librdkafka 2.16 forgets the new leader for up to a second.
-        var listed = image.Brokers.Values.Where(registration => !registration.Fenced || outages.Any(outage => outage.Leader == registration.Id));
-        foreach (var registration in listed)
+        var listedBrokers = image.Brokers.Values.Where(registration => !registration.Fenced || outages.Any(outage => outage.Leader == registration.Id));
+        foreach (var registration in listedBrokers)
         {
             if (registration.EndPoint(context.Connection.ListenerName) is { } endPoint)
             {
@@ -65,17 +67,21 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         var describer = new TopicDescriber(image, context.Connection.ListenerName);
         if (wantsAll)
         {
-            response.Topics.AddRange(image.TopicsByName.Values.Where(topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)))
-                .Select(topic => describer.Describe(topic, context.ApiVersion)));
+            var visibleTopics = image.TopicsByName.Values
+                .Where(topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)));
+            response.Topics.AddRange(visibleTopics.Select(topic => describer.Describe(topic, context.ApiVersion)));
         }
         else
         {
-            response.Topics.AddRange(request.Topics!.Select(topic => Describe(describer, image, topic, rejected, context)));
+            response.Topics.AddRange(request.Topics!.Select(topic => Describe(describer, image, topic, creationErrors, context)));
         }
 
         AddAuthorizedOperations(context, request, response);
         return response;
     }
+
+    private static bool IsRequestedById(MetadataRequest.MetadataRequestTopic topic) =>
+        topic.TopicId != Guid.Empty || topic.Name is null;
 
     /// <summary>Waits briefly while a requested topic has a leader that this broker has just lost.</summary>
     /// <remarks>A client asks as soon as it loses a leader. If the response still names that leader, librdkafka waits for up to a second.</remarks>
@@ -101,7 +107,12 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             response.ClusterAuthorizedOperations = context.OperationsOnCluster();
         }
 
-        foreach (var topic in response.Topics.Where(topic => request.IncludeTopicAuthorizedOperations && topic.ErrorCode == ErrorCode.None))
+        if (!request.IncludeTopicAuthorizedOperations)
+        {
+            return;
+        }
+
+        foreach (var topic in response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None))
         {
             topic.TopicAuthorizedOperations = context.AuthorizedOperations(Resource.Topic(topic.Name!));
         }
@@ -111,7 +122,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
     private async ValueTask<IReadOnlyDictionary<string, ErrorCode>> CreateMissingAsync(RequestContext context, MetadataRequest request)
     {
-        if ((context.ApiVersion >= 4 && !request.AllowAutoTopicCreation) || !autoCreation.Enabled)
+        var hasClientOptedOut = context.ApiVersion >= AutoCreationFlagVersion && !request.AllowAutoTopicCreation;
+        if (hasClientOptedOut || !autoCreation.Enabled)
         {
             return NoErrors;
         }
@@ -129,22 +141,27 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
         var rejected = context.TakeRejected(missing, Operation.Create, Resource.Topic, elsewhere: Resource.Cluster);
         var created = missing.Count == 0 ? NoErrors : await autoCreation.CreateAsync(missing);
-        return rejected.Count == 0
-            ? created
-            : created.Concat(rejected.Distinct().Select(name => KeyValuePair.Create(name, ErrorCode.TopicAuthorizationFailed))).ToDictionary();
+        if (rejected.Count == 0)
+        {
+            return created;
+        }
+
+        var denials = rejected.Distinct().Select(name => KeyValuePair.Create(name, ErrorCode.TopicAuthorizationFailed));
+        return created.Concat(denials).ToDictionary();
     }
 
     private static MetadataResponse.MetadataResponseTopic Describe(
         TopicDescriber describer,
         MetadataImage image,
         MetadataRequest.MetadataRequestTopic requested,
-        IReadOnlyDictionary<string, ErrorCode> rejected,
+        IReadOnlyDictionary<string, ErrorCode> creationErrors,
         RequestContext context)
     {
         var version = context.ApiVersion;
         var byId = requested.TopicId != Guid.Empty;
         var topic = Find(image, requested);
-        if ((topic is not null || !byId) && !context.Allows(Operation.Describe, Resource.Topic(topic?.Name ?? requested.Name ?? "")))
+        var isNameKnown = topic is not null || !byId;
+        if (isNameKnown && !context.Allows(Operation.Describe, Resource.Topic(topic?.Name ?? requested.Name ?? "")))
         {
             // Return only what the client sent: it must not learn whether the topic exists, or its name.
             return new() { ErrorCode = ErrorCode.TopicAuthorizationFailed, Name = byId ? null : requested.Name, TopicId = requested.TopicId };
@@ -161,8 +178,12 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         }
 
         var name = requested.Name ?? "";
-        var error = TopicNames.IsValid(name) ? rejected.GetValueOrDefault(name) : ErrorCode.InvalidTopicException;
-        error = error == ErrorCode.None ? ErrorCode.UnknownTopicOrPartition : error;
+        var error = TopicNames.IsValid(name) ? creationErrors.GetValueOrDefault(name) : ErrorCode.InvalidTopicException;
+        if (error == ErrorCode.None)
+        {
+            error = ErrorCode.UnknownTopicOrPartition;
+        }
+
         return new() { ErrorCode = error, Name = name, IsInternal = TopicNames.IsInternal(name) };
     }
 }

@@ -12,18 +12,28 @@ internal static class MirroredEpochs
 {
     public static EpochEnd EndOf(MetadataImage image, Replica replica, int epoch)
     {
-        var current = replica.Leadership.Epoch;
+        var currentEpoch = replica.Leadership.Epoch;
         if (epoch >= 0 && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))
         {
             // The log is a prefix of the source's, so a consumer that is ahead of it waits.
             return new EpochEnd(epoch, long.MaxValue);
         }
 
-        // All epochs before the switch, of either cluster, end at the switch. A consumer that has read further at the source continues there.
+        // All epochs before the cutover, of either cluster, end at the cutover. A consumer that has read further at the
+        // source continues from that offset.
+        var lastSharedEpoch = currentEpoch;
         var isSealed = image.Mirrors.Find(replica.Id.TopicId) is { IsReadOnly: true };
-        var lastShared = isSealed ? current : Math.Min(image.Mirrors.FirstEpochOf(replica.Id.TopicId, replica.TopicPartition.Partition) - 1, current);
-        return epoch >= 0 && epoch < lastShared
-            ? new EpochEnd(epoch, replica.EndOffsetForEpoch(lastShared).EndOffset)
-            : replica.EndOffsetForEpoch(epoch);
+        if (!isSealed)
+        {
+            var firstLocalEpoch = image.Mirrors.FirstEpochOf(replica.Id.TopicId, replica.TopicPartition.Partition);
+            lastSharedEpoch = Math.Min(firstLocalEpoch - 1, currentEpoch);
+        }
+
+        if (epoch >= 0 && epoch < lastSharedEpoch)
+        {
+            return new EpochEnd(epoch, replica.EndOffsetForEpoch(lastSharedEpoch).EndOffset);
+        }
+
+        return replica.EndOffsetForEpoch(epoch);
     }
 }

@@ -39,7 +39,17 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
         }
     }
 
-    public int GetThrottleTimeMs() => _mustPause ? (int)Math.Ceiling(Charge(partitions: 0).TotalMilliseconds) : 0;
+    public int GetThrottleTimeMs()
+    {
+        if (!_mustPause)
+        {
+            return 0;
+        }
+
+        // A charge of zero only reads the current throttle time.
+        var throttleTime = Charge(partitions: 0);
+        return (int)Math.Ceiling(throttleTime.TotalMilliseconds);
+    }
 
     private bool TryCharge(string topic, int partitions)
     {

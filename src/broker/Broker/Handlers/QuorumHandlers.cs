@@ -48,9 +48,12 @@ public sealed class AddRaftVoterHandler(ReplicatedMetadataLog quorum) : GuardedA
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.RequestAsync(quorum, request, QuorumCalls.ChangeTimeout);
-        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower }
-            ? response
-            : new AddRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        if (response is null || response.ErrorCode == ErrorCode.NotLeaderOrFollower)
+        {
+            return new AddRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        }
+
+        return response;
     }
 
     protected override IResponseMessage Reject(AddRaftVoterRequest request, short version, ErrorCode error) =>
@@ -64,9 +67,12 @@ public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : Guard
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RemoveRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.RequestAsync(quorum, request, QuorumCalls.ChangeTimeout);
-        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower }
-            ? response
-            : new RemoveRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        if (response is null || response.ErrorCode == ErrorCode.NotLeaderOrFollower)
+        {
+            return new RemoveRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        }
+
+        return response;
     }
 
     protected override IResponseMessage Reject(RemoveRaftVoterRequest request, short version, ErrorCode error) =>

@@ -22,20 +22,28 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
             return ResponseTo(new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = ErrorText.Clip(message), Entries = null });
         }
 
-        return ResponseTo(new DescribeClientQuotasResponse
+        var entries = broker.Image.Access.Quotas
+            .Where(quota => Matches(request, quota.Key))
+            .OrderBy(quota => quota.Key.ToString(), StringComparer.Ordinal)
+            .Select(quota => DescribeEntity(quota.Key, quota.Value));
+        return ResponseTo(new DescribeClientQuotasResponse { Entries = [.. entries] });
+    }
+
+    private static DescribeClientQuotasResponse.EntryData DescribeEntity(
+        QuotaEntity entity, IEnumerable<KeyValuePair<string, double>> quotas)
+    {
+        var entry = new DescribeClientQuotasResponse.EntryData();
+        foreach (var part in entity.Parts)
         {
-            Entries = [.. broker.Image.Access.Quotas.Where(quota => Matches(request, quota.Key))
-                .OrderBy(quota => quota.Key.ToString(), StringComparer.Ordinal)
-                .Select(quota => new DescribeClientQuotasResponse.EntryData
-                {
-                    Entity = [.. quota.Key.Parts.Select(part => new DescribeClientQuotasResponse.EntityData
-                    {
-                        EntityType = part.Type,
-                        EntityName = part.Name
-                    })],
-                    Values = [.. quota.Value.Select(value => new DescribeClientQuotasResponse.ValueData { Key = value.Key, Value = value.Value })],
-                })],
-        });
+            entry.Entity.Add(new() { EntityType = part.Type, EntityName = part.Name });
+        }
+
+        foreach (var quota in quotas)
+        {
+            entry.Values.Add(new() { Key = quota.Key, Value = quota.Value });
+        }
+
+        return entry;
     }
 
     protected override IResponseMessage Reject(DescribeClientQuotasRequest request, short version, ErrorCode error) =>
@@ -44,22 +52,48 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
     private static bool Matches(DescribeClientQuotasRequest request, QuotaEntity entity)
     {
         var parts = entity.Parts.ToDictionary(part => part.Type, part => part.Name);
-        return (!request.Strict || parts.Count == request.Components.Count)
-            && request.Components.TrueForAll(
-                component => parts.TryGetValue(component.EntityType, out var name) && (component.MatchType == AnyName || name == component.Match));
+        if (request.Strict && parts.Count != request.Components.Count)
+        {
+            return false;
+        }
+
+        foreach (var component in request.Components)
+        {
+            if (!parts.TryGetValue(component.EntityType, out var name))
+            {
+                return false;
+            }
+
+            if (component.MatchType != AnyName && name != component.Match)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private static (ErrorCode Error, string? Message) Check(List<DescribeClientQuotasRequest.ComponentData> components)
     {
         foreach (var component in components)
         {
-            if (component.EntityType is not (QuotaEntity.UserType or QuotaEntity.ClientIdType or QuotaEntity.IpType))
+            if (component.EntityType.Length == 0)
             {
-                return component.EntityType.Length == 0 ? (ErrorCode.InvalidRequest, "The type of an entity cannot be empty.")
-                    : (ErrorCode.UnsupportedVersion, $"There are quotas for a user, a client-id or an ip, and none for '{component.EntityType}'.");
+                return (ErrorCode.InvalidRequest, "The type of an entity cannot be empty.");
             }
 
-            if (component.MatchType is not (Exact or Default or AnyName) || (component.Match is null) != (component.MatchType != Exact))
+            if (component.EntityType is not (QuotaEntity.UserType or QuotaEntity.ClientIdType or QuotaEntity.IpType))
+            {
+                return (ErrorCode.UnsupportedVersion, $"There are quotas for a user, a client-id or an ip, and none for '{component.EntityType}'.");
+            }
+
+            var isValidMatch = component.MatchType switch
+            {
+                Exact => component.Match is not null,
+                Default or AnyName => component.Match is null,
+                _ => false,
+            };
+            if (!isValidMatch)
             {
                 return (
                     ErrorCode.InvalidRequest,
@@ -68,9 +102,17 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
         }
 
         var types = components.ConvertAll(component => component.EntityType);
-        return types.Distinct().Count() != types.Count ? (ErrorCode.InvalidRequest, "Each type of entity must appear at most once.")
-            : types.Count > 1 && types.Contains(QuotaEntity.IpType) ? (ErrorCode.InvalidRequest, "A quota for an ip has no other part.")
-            : (ErrorCode.None, null);
+        if (types.Distinct().Count() != types.Count)
+        {
+            return (ErrorCode.InvalidRequest, "Each type of entity must appear at most once.");
+        }
+
+        if (types.Count > 1 && types.Contains(QuotaEntity.IpType))
+        {
+            return (ErrorCode.InvalidRequest, "A quota for an ip has no other part.");
+        }
+
+        return (ErrorCode.None, null);
     }
 }
 

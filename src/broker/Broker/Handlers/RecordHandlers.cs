@@ -27,7 +27,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         var localMs = Math.Max(1, Math.Max(request.TimeoutMs, broker.Settings.GetInt("request.timeout.ms")));
         using var localTimeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(localMs), broker.Time);
         using var local = CancellationTokenSource.CreateLinkedTokenSource(localTimeout.Token, context.Connection.Closed);
-        var timeouts = new Timeouts(local.Token, followers.Token, request.TimeoutMs > 0 ? followers.Token : local.Token);
+        var storeToken = request.TimeoutMs > 0 ? followers.Token : local.Token;
+        var timeouts = new Timeouts(local.Token, followers.Token, storeToken);
         var response = new DeleteRecordsResponse();
         foreach (var topic in request.Topics)
         {
@@ -60,8 +61,10 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     internal async Task<ErrorCode> MoveStartAsync(Replica leader, long offset, int timeoutMs, CancellationToken closed)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, timeoutMs)), broker.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closed);
-        return (await DeleteEverywhereAsync(leader, offset, new Timeouts(either.Token, either.Token, either.Token))).Error;
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closed);
+        var timeouts = new Timeouts(cancellation.Token, cancellation.Token, cancellation.Token);
+        var result = await DeleteEverywhereAsync(leader, offset, timeouts);
+        return result.Error;
     }
 
     private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteAsync(TopicPartition partition, long offset, Timeouts timeouts)
@@ -97,7 +100,12 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         // A node without the tiered storage cannot delete there, and the records would reappear under the next leader.
         var settings = replica!.Log.Settings;
         var lacksStore = settings.RemoteStorageEnable && broker.Replicas.Tiers is null;
-        return (settings.CleanupPolicy == CleanupPolicies.Compact || lacksStore ? ErrorCode.PolicyViolation : ErrorCode.None, Unknown);
+        if (settings.CleanupPolicy == CleanupPolicies.Compact || lacksStore)
+        {
+            return (ErrorCode.PolicyViolation, Unknown);
+        }
+
+        return (ErrorCode.None, Unknown);
     }
 
     /// <summary>
@@ -118,8 +126,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             }
 
             // Wait even if the offset was already deleted: a client that retries after a timeout needs the same guarantee.
-            var below = offset < 0 ? start : offset;
-            if (!await replica.WhenDeletedAsync(below, leaderEpoch, IsAwaited, timeouts.Followers))
+            var targetOffset = offset < 0 ? start : offset;
+            if (!await replica.WhenDeletedAsync(targetOffset, leaderEpoch, IsAwaited, timeouts.Followers))
             {
                 return (ErrorCode.NotLeaderOrFollower, Unknown);
             }
@@ -130,9 +138,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             }
 
             // The store comes last: no replica that could lead next has the records now, so none copies them there again.
-            var isDeleted = broker.Replicas.Tiers is { } tiers && await tiers.DeleteBelowAsync(replica, below, leaderEpoch, timeouts.Store);
-            var startOffset = isDeleted ? replica.StartOffset : Unknown;
-            return startOffset >= 0 ? (ErrorCode.None, startOffset) : (ErrorCode.NotLeaderOrFollower, Unknown);
+            return await DeleteFromTierAsync(replica, targetOffset, leaderEpoch, timeouts.Store);
         }
         catch (TierStoreException)
         {
@@ -141,15 +147,39 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         }
         catch (OperationCanceledException)
         {
-            return (ErrorCode.RequestTimedOut, replica.Log.Settings.RemoteStorageEnable ? Unknown : replica.LowWatermark(IsAwaited));
+            var lowWatermark = replica.Log.Settings.RemoteStorageEnable ? Unknown : replica.LowWatermark(IsAwaited);
+            return (ErrorCode.RequestTimedOut, lowWatermark);
         }
     }
 
-    /// <summary>Whether that broker runs, and with it the log directory that has its replica.</summary>
+    private async Task<(ErrorCode Error, long LowWatermark)> DeleteFromTierAsync(
+        Replica replica, long targetOffset, int leaderEpoch, CancellationToken cancellationToken)
+    {
+        if (broker.Replicas.Tiers is not { } tiers)
+        {
+            return (ErrorCode.NotLeaderOrFollower, Unknown);
+        }
+
+        var isDeleted = await tiers.DeleteBelowAsync(replica, targetOffset, leaderEpoch, cancellationToken);
+        var startOffset = isDeleted ? replica.StartOffset : Unknown;
+        if (startOffset < 0)
+        {
+            return (ErrorCode.NotLeaderOrFollower, Unknown);
+        }
+
+        return (ErrorCode.None, startOffset);
+    }
+
+    /// <summary>Whether the broker is unfenced, and the log directory of its replica is online.</summary>
     private bool IsAvailable(TopicPartition partition, int brokerId)
     {
         var image = broker.Image;
-        return image.Brokers.TryGetValue(brokerId, out var running) && !running.Fenced
-            && image.FindTopic(partition.Topic)?.Find(partition.Partition) is { } registration && image.HasOnlineReplica(registration, brokerId);
+        if (!image.Brokers.TryGetValue(brokerId, out var brokerRegistration) || brokerRegistration.Fenced)
+        {
+            return false;
+        }
+
+        return image.FindTopic(partition.Topic)?.Find(partition.Partition) is { } registration
+            && image.HasOnlineReplica(registration, brokerId);
     }
 }

@@ -16,13 +16,9 @@ internal static class ReportConfigs
         BrokerContext broker, RequestContext context, DescribeConfigsRequest request, DescribeConfigsResponse response)
     {
         // Once for a request, however often it names the broker: a report takes time.
-        var (asked, result) = request.Resources.Zip(response.Results).FirstOrDefault(
-            entry => entry is { First: { ResourceType: (sbyte)ConfigResourceType.Broker, ResourceName.Length: > 0 }, Second.ErrorCode: ErrorCode.None });
-        var names = NodeReports.All.Intersect(asked?.ConfigurationKeys ?? []).ToList();
-        if (broker.UserGroups is not null && asked?.ConfigurationKeys?.Find(name => GroupsReport.UserOf(name) is not null) is { } ofUser)
-        {
-            names.Add(ofUser);
-        }
+        var (resource, result) = request.Resources.Zip(response.Results)
+            .FirstOrDefault(pair => IsSingleBroker(pair.First) && pair.Second.ErrorCode == ErrorCode.None);
+        var names = GetReportNames(broker, resource?.ConfigurationKeys ?? []);
 
         // Describe on the cluster is enough: it already reveals connector failures (REST API) and the ACLs of groups (DescribeAcls).
         if (names.Count == 0 || broker.Report is not { } report || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
@@ -32,7 +28,16 @@ internal static class ReportConfigs
 
         foreach (var name in names)
         {
-            var text = GroupsReport.UserOf(name) is { } user ? new GroupsReport(broker.UserGroups!.Of(user)).ToString() : await report(name);
+            string text;
+            if (GroupsReport.UserOf(name) is { } user)
+            {
+                text = new GroupsReport(broker.UserGroups!.Of(user)).ToString();
+            }
+            else
+            {
+                text = await report(name);
+            }
+
             var pieces = NodeReports.Split(name, text);
             result.Configs.AddRange(pieces.Select(piece => new DescribeConfigsResponse.DescribeConfigsResourceResult
             {
@@ -43,5 +48,25 @@ internal static class ReportConfigs
                 ConfigType = (sbyte)SettingType.String,
             }));
         }
+    }
+
+    private static bool IsSingleBroker(DescribeConfigsRequest.DescribeConfigsResource resource) =>
+        resource is { ResourceType: (sbyte)ConfigResourceType.Broker, ResourceName.Length: > 0 };
+
+    private static List<string> GetReportNames(BrokerContext broker, List<string> requestedKeys)
+    {
+        var names = NodeReports.All.Intersect(requestedKeys).ToList();
+        if (broker.UserGroups is null)
+        {
+            return names;
+        }
+
+        var groupsReportName = requestedKeys.Find(name => GroupsReport.UserOf(name) is not null);
+        if (groupsReportName is not null)
+        {
+            names.Add(groupsReportName);
+        }
+
+        return names;
     }
 }

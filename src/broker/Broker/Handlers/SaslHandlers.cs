@@ -10,15 +10,27 @@ namespace Milena.Broker.Handlers;
 /// </summary>
 public sealed class SaslHandshakeHandler() : ApiHandler<SaslHandshakeRequest>(ApiKey.SaslHandshake, new(0, 1), [])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslHandshakeRequest request) =>
-        ResponseTo(context.Connection.Login?.Begin(context, request) ?? new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslHandshakeRequest request)
+    {
+        if (context.Connection.Login is not { } login)
+        {
+            return ResponseTo(new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });
+        }
+
+        return ResponseTo(login.Begin(context, request));
+    }
 }
 
 /// <summary>Carries the messages of a login.</summary>
 public sealed class SaslAuthenticateHandler() : ApiHandler<SaslAuthenticateRequest>(ApiKey.SaslAuthenticate, new(0, 2), [])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslAuthenticateRequest request) =>
-        context.Connection.Login is { } login
-            ? await login.ContinueAsync(context, request.AuthBytes)
-            : new SaslAuthenticateResponse { ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "This listener has no SASL." };
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslAuthenticateRequest request)
+    {
+        if (context.Connection.Login is not { } login)
+        {
+            return new SaslAuthenticateResponse { ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "This listener has no SASL." };
+        }
+
+        return await login.ContinueAsync(context, request.AuthBytes);
+    }
 }

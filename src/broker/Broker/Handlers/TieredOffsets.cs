@@ -19,10 +19,14 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
     /// <param name="timeoutMs">The request's timeout (KIP-1075); not positive for the broker's.</param>
     public async Task AllAsync(IEnumerable<Func<CancellationToken, Task>> lookUps, int timeoutMs)
     {
-        var ms = timeoutMs > 0
-            ? timeoutMs
-            : long.Parse(broker.Configs.BrokerValue(broker.Image, "remote.list.offsets.request.timeout.ms")!, CultureInfo.InvariantCulture);
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)), broker.Time);
+        long effectiveMs = timeoutMs;
+        if (timeoutMs <= 0)
+        {
+            var setting = broker.Configs.BrokerValue(broker.Image, "remote.list.offsets.request.timeout.ms")!;
+            effectiveMs = long.Parse(setting, CultureInfo.InvariantCulture);
+        }
+
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Min(effectiveMs, int.MaxValue)), broker.Time);
         await Task.WhenAll(lookUps.Select(lookUp => lookUp(timeout.Token)));
     }
 
@@ -42,7 +46,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             return false;
         }
 
-        if (timestamp is ListOffsetsHandler.LatestTiered or ListOffsetsHandler.EarliestPendingUpload && broker.Replicas.Tiers?.Failure is not null)
+        var asksForUploadProgress = timestamp is ListOffsetsHandler.LatestTiered or ListOffsetsHandler.EarliestPendingUpload;
+        if (asksForUploadProgress && broker.Replicas.Tiers?.Failure is not null)
         {
             // Operators use these lookups to check the copying, so report that it is failing.
             return false;
@@ -63,26 +68,28 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             case ListOffsetsHandler.LatestTiered:
                 if (tier.Map.Find(tier.CopiedTo - 1) is not null)
                 {
-                    (response.Offset, response.LeaderEpoch) = (tier.CopiedTo - 1, replica.History.Epochs.EpochOf(tier.CopiedTo - 1) ?? -1);
+                    response.Offset = tier.CopiedTo - 1;
+                    response.LeaderEpoch = replica.History.Epochs.EpochOf(tier.CopiedTo - 1) ?? -1;
                 }
 
                 return true;
             case ListOffsetsHandler.EarliestPendingUpload:
-                (response.Offset, response.LeaderEpoch) = (tier.CopiedTo, replica.History.Epochs.EpochOf(tier.CopiedTo) ?? -1);
+                response.Offset = tier.CopiedTo;
+                response.LeaderEpoch = replica.History.Epochs.EpochOf(tier.CopiedTo) ?? -1;
                 return true;
         }
 
-        var wanted = timestamp;
+        var targetTimestamp = timestamp;
         if (timestamp == ListOffsetsHandler.MaxTimestamp)
         {
-            wanted = tier.LatestTimestamp(localStart);
-            if (wanted < 0 || wanted < response.Timestamp)
+            targetTimestamp = tier.LatestTimestamp(localStart);
+            if (targetTimestamp < 0 || targetTimestamp < response.Timestamp)
             {
                 return true;
             }
         }
 
-        if (tier.LatestTimestamp(localStart) < wanted)
+        if (tier.LatestTimestamp(localStart) < targetTimestamp)
         {
             // The wanted timestamp is newer than all tiered records.
             return true;
@@ -98,7 +105,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             await Reads.WaitAsync(cancellationToken);
             try
             {
-                if (await tier.FindByTimestampAsync(wanted, localStart, cancellationToken) is { IsFound: true } found)
+                if (await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken) is { IsFound: true } found)
                 {
                     response.Offset = found.Offset;
                     response.Timestamp = found.TimestampMs;

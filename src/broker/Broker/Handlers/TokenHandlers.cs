@@ -12,24 +12,44 @@ namespace Milena.Broker.Handlers;
 public static class TokenHandlers
 {
     /// <summary>None for a broker without a secret key for tokens.</summary>
-    public static IEnumerable<IApiHandler> All(BrokerContext broker) => TokensOf(broker) is { } tokens
-        ?
+    public static IEnumerable<IApiHandler> All(BrokerContext broker)
+    {
+        if (TokensOf(broker) is not { } tokens)
+        {
+            return [];
+        }
+
+        return
         [
             new CreateDelegationTokenHandler(broker, tokens),
             new RenewDelegationTokenHandler(broker, tokens),
             new ExpireDelegationTokenHandler(broker, tokens),
             new DescribeDelegationTokenHandler(broker, tokens),
-        ]
-        : [];
+        ];
+    }
 
     /// <returns>Null for a broker without a secret key for tokens.</returns>
-    public static DelegationTokens? TokensOf(BrokerContext broker) => broker.Settings.Find(DelegationTokens.KeySetting) is { Length: > 0 } key
-        ? new DelegationTokens(key, id => FindAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id)), broker.Time)
-        : null;
+    public static DelegationTokens? TokensOf(BrokerContext broker)
+    {
+        var secretKey = broker.Settings.Find(DelegationTokens.KeySetting);
+        if (string.IsNullOrEmpty(secretKey))
+        {
+            return null;
+        }
+
+        return new DelegationTokens(secretKey, FindByIdAsync, broker.Time);
+
+        ValueTask<IssuedToken?> FindByIdAsync(string id) =>
+            FindAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id));
+    }
 
     /// <summary>A client that logged in with a token may not use these APIs. Otherwise it could create new tokens for ever.</summary>
-    internal static bool MayRequestTokens(RequestContext context) =>
-        context.Connection is { Principal: var user, Login: not { IsDelegated: true } } && IsUser(user.Type) && user.Name != Principal.Anonymous.Name;
+    internal static bool MayRequestTokens(RequestContext context)
+    {
+        var principal = context.Connection.Principal;
+        var usesToken = context.Connection.Login is { IsDelegated: true };
+        return !usesToken && IsUser(principal.Type) && principal.Name != Principal.Anonymous.Name;
+    }
 
     internal static bool IsUser(string? type) => type == Principal.Anonymous.Type;
 
@@ -47,14 +67,30 @@ public static class TokenHandlers
             broker,
             () => broker.Image.Access.Tokens.Values.FirstOrDefault(token =>
                 CryptographicOperations.FixedTimeEquals(tokens.HmacOf(token.Id), hmac.Span)));
-        return token is null ? ([], ErrorCode.DelegationTokenNotFound)
-            : token.BelongsTo(context.Connection.Principal.ToString()) ? (Encoding.UTF8.GetBytes(token.Id), ErrorCode.None)
-            : ([], ErrorCode.DelegationTokenOwnerMismatch);
+        if (token is null)
+        {
+            return ([], ErrorCode.DelegationTokenNotFound);
+        }
+
+        if (!token.BelongsTo(context.Connection.Principal.ToString()))
+        {
+            return ([], ErrorCode.DelegationTokenOwnerMismatch);
+        }
+
+        return (Encoding.UTF8.GetBytes(token.Id), ErrorCode.None);
     }
 
     /// <summary>A token may be so new that only the broker that has created it knows it.</summary>
-    private static async ValueTask<IssuedToken?> FindAsync(BrokerContext broker, Func<IssuedToken?> find) =>
-        find() ?? (await broker.TryCatchUpAsync() ? find() : null);
+    private static async ValueTask<IssuedToken?> FindAsync(BrokerContext broker, Func<IssuedToken?> find)
+    {
+        if (find() is { } token)
+        {
+            return token;
+        }
+
+        var hasCaughtUp = await broker.TryCatchUpAsync();
+        return hasCaughtUp ? find() : null;
+    }
 }
 
 /// <summary>Creates a token for the client's own user, or for another one (KIP-373), through the controller.</summary>
@@ -67,7 +103,12 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreateDelegationTokenRequest request)
     {
         var requester = context.Connection.Principal;
-        var owner = request.OwnerPrincipalName is { Length: > 0 } name ? new Principal(request.OwnerPrincipalType ?? "", name) : requester;
+        var owner = requester;
+        if (!string.IsNullOrEmpty(request.OwnerPrincipalName))
+        {
+            owner = new Principal(request.OwnerPrincipalType ?? "", request.OwnerPrincipalName);
+        }
+
         var forwarded = new CreateDelegationTokenRequest
         {
             OwnerPrincipalType = owner.Type,
@@ -75,10 +116,13 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
             Renewers = [new() { PrincipalType = requester.Type, PrincipalName = requester.Name }, .. request.Renewers],
             MaxLifetimeMs = request.MaxLifetimeMs,
         };
-        var rejection = Check(context, owner, forwarded);
-        var (response, error) = rejection != ErrorCode.None
-            ? (null, rejection)
-            : await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
+        CreateDelegationTokenResponse? response = null;
+        var error = Check(context, owner, forwarded);
+        if (error == ErrorCode.None)
+        {
+            (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
+        }
+
         response ??= new CreateDelegationTokenResponse { ErrorCode = error };
         response.PrincipalType = owner.Type;
         response.PrincipalName = owner.Name;
@@ -113,7 +157,9 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         }
 
         var hasLongName = owner.Name.Length > MaxNameLength || forwarded.Renewers.Exists(renewer => renewer.PrincipalName.Length > MaxNameLength);
-        return hasLongName || forwarded.Renewers.Count > MaxRenewers + 1 ? ErrorCode.InvalidRequest : ErrorCode.None;
+        // The list of renewers also holds the requester.
+        var hasTooManyRenewers = forwarded.Renewers.Count > MaxRenewers + 1;
+        return hasLongName || hasTooManyRenewers ? ErrorCode.InvalidRequest : ErrorCode.None;
     }
 }
 
@@ -124,8 +170,13 @@ internal sealed class RenewDelegationTokenHandler(BrokerContext broker, Delegati
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RenewDelegationTokenRequest request)
     {
         var (id, rejection) = await TokenHandlers.IdOfAsync(broker, tokens, context, request.Hmac);
-        var (response, error) = rejection != ErrorCode.None ? (null, rejection) : await ControllerCalls.RequestAsync(
-            broker, new RenewDelegationTokenRequest { Hmac = id, RenewPeriodMs = request.RenewPeriodMs }, timeoutMs: 0);
+        if (rejection != ErrorCode.None)
+        {
+            return new RenewDelegationTokenResponse { ErrorCode = rejection, ExpiryTimestampMs = -1 };
+        }
+
+        var forwarded = new RenewDelegationTokenRequest { Hmac = id, RenewPeriodMs = request.RenewPeriodMs };
+        var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
         return response ?? new RenewDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 };
     }
 }
@@ -137,8 +188,13 @@ internal sealed class ExpireDelegationTokenHandler(BrokerContext broker, Delegat
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ExpireDelegationTokenRequest request)
     {
         var (id, rejection) = await TokenHandlers.IdOfAsync(broker, tokens, context, request.Hmac);
-        var (response, error) = rejection != ErrorCode.None ? (null, rejection) : await ControllerCalls.RequestAsync(
-            broker, new ExpireDelegationTokenRequest { Hmac = id, ExpiryTimePeriodMs = request.ExpiryTimePeriodMs }, timeoutMs: 0);
+        if (rejection != ErrorCode.None)
+        {
+            return new ExpireDelegationTokenResponse { ErrorCode = rejection, ExpiryTimestampMs = -1 };
+        }
+
+        var forwarded = new ExpireDelegationTokenRequest { Hmac = id, ExpiryTimePeriodMs = request.ExpiryTimePeriodMs };
+        var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
         return response ?? new ExpireDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = -1 };
     }
 }
@@ -157,20 +213,19 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
 
         var client = context.Connection.Principal.ToString();
         var owners = request.Owners?.Select(owner => $"{owner.PrincipalType}:{owner.PrincipalName}").ToHashSet();
-        return ResponseTo(new DescribeDelegationTokenResponse
-        {
-            Tokens =
-            [
-                .. broker.Image.Access.Tokens.Values
-                    .Where(token => owners?.Overlaps([token.Owner, token.Requester, .. token.Renewers]) != false)
-                    .Where(token => token.BelongsTo(client)
-                        || context.WouldAllow(Operation.Describe, new Resource(ResourceType.DelegationToken, token.Id))
-                        || context.WouldAllow(Operation.DescribeTokens, new Resource(ResourceType.User, token.Owner)))
-                    .OrderBy(token => token.IssueMs)
-                    .Select(Describe)
-            ],
-        });
+        var visibleTokens = broker.Image.Access.Tokens.Values
+            .Where(token => MatchesOwners(token, owners) && CanDescribeToken(context, client, token))
+            .OrderBy(token => token.IssueMs);
+        return ResponseTo(new DescribeDelegationTokenResponse { Tokens = [.. visibleTokens.Select(Describe)] });
     }
+
+    private static bool MatchesOwners(IssuedToken token, HashSet<string>? owners) =>
+        owners is null || owners.Overlaps([token.Owner, token.Requester, .. token.Renewers]);
+
+    private static bool CanDescribeToken(RequestContext context, string client, IssuedToken token) =>
+        token.BelongsTo(client)
+        || context.WouldAllow(Operation.Describe, new Resource(ResourceType.DelegationToken, token.Id))
+        || context.WouldAllow(Operation.DescribeTokens, new Resource(ResourceType.User, token.Owner));
 
     private DescribeDelegationTokenResponse.DescribedDelegationToken Describe(IssuedToken token)
     {

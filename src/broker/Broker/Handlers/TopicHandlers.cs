@@ -1,5 +1,6 @@
 using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
+using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Model;
 using Milena.Network;
@@ -25,11 +26,11 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var exceeding = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
+        var overQuota = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
         var response = await CreateAsync(context, request);
         response.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Topics.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Topics.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Topics.AddRange(rejected.Select(
             topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
@@ -69,42 +70,55 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
 
         if (context.ApiVersion >= ConfigsVersion)
         {
-            var configs = request.Topics.ToLookup(topic => topic.Name);
-            foreach (var topic in response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None))
-            {
-                var rejection = context.Check(Operation.DescribeConfigs, Resource.Topic(topic.Name));
-                if (rejection != ErrorCode.None)
-                {
-                    topic.TopicConfigErrorCode = rejection;
-                    topic.NumPartitions = -1;
-                    topic.ReplicationFactor = -1;
-                    continue;
-                }
-
-                topic.Configs = Describe(topic.Name, configs[topic.Name].First().Configs);
-            }
+            AddTopicConfigs(context, request, response);
         }
 
         return response;
     }
 
-    /// <summary>The settings that the topic has, as DescribeConfigs would say them; also for one that was only validated.</summary>
-    private List<CreateTopicsResponse.CreatableTopicConfigs> Describe(string topic, List<CreateTopicsRequest.CreatableTopicConfig> own) =>
-    [
-        .. SettingTable.Topic.All.Where(definition => !definition.IsBeyondKafka || own.Exists(config => config.Name == definition.Name))
-            .OrderBy(definition => definition.Name, StringComparer.Ordinal).Select(definition =>
+    private void AddTopicConfigs(RequestContext context, CreateTopicsRequest request, CreateTopicsResponse response)
+    {
+        var requestedTopics = request.Topics.ToLookup(topic => topic.Name);
+        foreach (var topic in response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None))
         {
-            var given = own.Find(config => config.Name == definition.Name);
+            var rejection = context.Check(Operation.DescribeConfigs, Resource.Topic(topic.Name));
+            if (rejection != ErrorCode.None)
+            {
+                topic.TopicConfigErrorCode = rejection;
+                topic.NumPartitions = -1;
+                topic.ReplicationFactor = -1;
+                continue;
+            }
+
+            topic.Configs = Describe(topic.Name, requestedTopics[topic.Name].First().Configs);
+        }
+    }
+
+    /// <summary>The settings as DescribeConfigs would report them, even if the topic was only validated.</summary>
+    private List<CreateTopicsResponse.CreatableTopicConfigs> Describe(string topic, List<CreateTopicsRequest.CreatableTopicConfig> overrides)
+    {
+        var configs = new List<CreateTopicsResponse.CreatableTopicConfigs>();
+        foreach (var definition in SettingTable.Topic.All.OrderBy(setting => setting.Name, StringComparer.Ordinal))
+        {
+            var topicOverride = overrides.Find(config => config.Name == definition.Name);
+            if (definition.IsBeyondKafka && topicOverride is null)
+            {
+                continue;
+            }
+
             var resolved = broker.Configs.Topic(broker.Image, topic, definition);
-            return new CreateTopicsResponse.CreatableTopicConfigs
+            var source = topicOverride is null ? resolved.Source : ConfigSource.Topic;
+            configs.Add(new()
             {
                 Name = definition.Name,
-                Value = given?.Value ?? resolved.Value,
-                ConfigSource = (sbyte)(given is null ? resolved.Source : ConfigSource.Topic),
+                Value = topicOverride?.Value ?? resolved.Value,
+                ConfigSource = (sbyte)source,
                 IsSensitive = definition.IsSensitive,
-            };
-        })
-    ];
+            });
+        }
+
+        return configs;
+    }
 }
 
 /// <summary>Deletes topics through the controller.</summary>
@@ -113,18 +127,25 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
     new(1, 6),
     [new(Operation.Delete, ResourceType.Cluster), new(Operation.Delete, ResourceType.Topic), new(Operation.Describe, ResourceType.Topic)])
 {
+    private const short DeletionDisabledErrorVersion = 3;
+
     private const short StrictQuotaVersion = 5;
 
     private const short StatesVersion = 6;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteTopicsRequest request)
     {
-        var topics = context.ApiVersion >= StatesVersion
-            ? request.Topics
-            : [.. request.TopicNames.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })];
+        var topics = request.Topics;
+        if (context.ApiVersion < StatesVersion)
+        {
+            topics = [.. request.TopicNames.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })];
+        }
+
         if (!broker.Settings.GetBool("delete.topic.enable"))
         {
-            return Reject(topics, context.ApiVersion < 3 ? ErrorCode.InvalidRequest : ErrorCode.TopicDeletionDisabled);
+            var knowsError = context.ApiVersion >= DeletionDisabledErrorVersion;
+            var disabledError = knowsError ? ErrorCode.TopicDeletionDisabled : ErrorCode.InvalidRequest;
+            return Reject(topics, disabledError);
         }
 
         if (topics.Any(topic => topic.Name is not null && topic.TopicId != Guid.Empty))
@@ -134,12 +155,12 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
 
         var rejected = TakeRejected(context, topics);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var exceeding = quota.TakeExceeding(topics, topic => topic.Name ?? "", PartitionsOf);
+        var overQuota = quota.TakeExceeding(topics, topic => topic.Name ?? "", PartitionsOf);
         var (response, error) = await ControllerCalls.RequestAsync(broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
         response ??= Reject(topics, error);
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Responses.AddRange(rejected);
-        response.Responses.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Responses.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         return response;
     }
 
@@ -155,30 +176,55 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         RequestContext context, List<DeleteTopicsRequest.DeleteTopicState> topics)
     {
         var image = broker.Image;
-        string? NameOf(DeleteTopicsRequest.DeleteTopicState topic) => topic.Name ?? image.FindTopic(topic.TopicId)?.Name;
-        // If the id is unknown here, so is the name: require the permission on the whole cluster instead.
-        var rejected = topics.FindAll(topic => !(NameOf(topic) is { } name
-            ? context.Allows(Operation.Delete, Resource.Topic(name), elsewhere: Resource.Cluster)
-            : context.Allows(Operation.Delete, Resource.Cluster)));
+        var rejected = topics.FindAll(topic => !CanDeleteTopic(context, FindTopicName(image, topic)));
         topics.RemoveAll(rejected.Contains);
-        return rejected.Select(topic =>
-        {
-            var name = NameOf(topic);
-            var isShown = name is null || context.WouldAllow(Operation.Describe, Resource.Topic(name));
-            return isShown && (name is null || image.FindTopic(name) is null)
-                ? DeleteTopicsDecision.Unknown(topic)
-                : new DeleteTopicsResponse.DeletableTopicResult
-                {
-                    Name = topic.Name ?? (isShown ? name : null),
-                    TopicId = topic.TopicId,
-                    ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                    ErrorMessage = RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed),
-                };
-        });
+        return rejected.Select(topic => CreateUnauthorizedResult(context, image, topic));
     }
 
-    private int PartitionsOf(DeleteTopicsRequest.DeleteTopicState topic) =>
-        (topic.Name is { } name ? broker.Image.FindTopic(name) : broker.Image.FindTopic(topic.TopicId))?.Partitions.Length ?? 0;
+    private static string? FindTopicName(MetadataImage image, DeleteTopicsRequest.DeleteTopicState topic) =>
+        topic.Name ?? image.FindTopic(topic.TopicId)?.Name;
+
+    private static bool CanDeleteTopic(RequestContext context, string? name)
+    {
+        // If the id is unknown here, so is the name: require the permission on the whole cluster instead.
+        if (name is null)
+        {
+            return context.Allows(Operation.Delete, Resource.Cluster);
+        }
+
+        return context.Allows(Operation.Delete, Resource.Topic(name), elsewhere: Resource.Cluster);
+    }
+
+    private static DeleteTopicsResponse.DeletableTopicResult CreateUnauthorizedResult(
+        RequestContext context, MetadataImage image, DeleteTopicsRequest.DeleteTopicState topic)
+    {
+        var name = FindTopicName(image, topic);
+        if (name is null)
+        {
+            return DeleteTopicsDecision.Unknown(topic);
+        }
+
+        var canDescribe = context.WouldAllow(Operation.Describe, Resource.Topic(name));
+        if (canDescribe && image.FindTopic(name) is null)
+        {
+            return DeleteTopicsDecision.Unknown(topic);
+        }
+
+        return new DeleteTopicsResponse.DeletableTopicResult
+        {
+            Name = canDescribe ? name : topic.Name,
+            TopicId = topic.TopicId,
+            ErrorCode = ErrorCode.TopicAuthorizationFailed,
+            ErrorMessage = RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed),
+        };
+    }
+
+    private int PartitionsOf(DeleteTopicsRequest.DeleteTopicState topic)
+    {
+        var image = broker.Image;
+        var existing = topic.Name is { } name ? image.FindTopic(name) : image.FindTopic(topic.TopicId);
+        return existing?.Partitions.Length ?? 0;
+    }
 
     private static DeleteTopicsResponse Reject(List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
         new() { Responses = topics.ConvertAll(topic => Failed(topic, error)) };
@@ -198,10 +244,7 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Alter, topic => Resource.Topic(topic.Name));
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var exceeding = request.ValidateOnly ? [] : quota.TakeExceeding(
-            request.Topics,
-            topic => topic.Name,
-            topic => Math.Max(0, topic.Count - (broker.Image.FindTopic(topic.Name)?.Partitions.Length ?? topic.Count)));
+        var overQuota = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is not null && !request.ValidateOnly)
         {
@@ -211,10 +254,20 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
         response ??= new CreatePartitionsResponse { Results = request.Topics.ConvertAll(topic => Failed(topic, error)) };
         response.Results.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Results.AddRange(exceeding.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Results.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Results.AddRange(rejected.Select(
             topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
+    }
+
+    private int CountNewPartitions(CreatePartitionsRequest.CreatePartitionsTopic topic)
+    {
+        if (broker.Image.FindTopic(topic.Name) is not { } existing)
+        {
+            return 0;
+        }
+
+        return Math.Max(0, topic.Count - existing.Partitions.Length);
     }
 
     private static CreatePartitionsResponse.CreatePartitionsTopicResult Failed(
@@ -233,10 +286,15 @@ internal static class ControllerCalls
     {
         try
         {
-            var timeout = timeoutMs <= 0
-                ? TimeSpan.FromMilliseconds(broker.Settings.GetInt("request.timeout.ms"))
-                : TimeSpan.FromMilliseconds(timeoutMs);
-            return (await broker.Controller.RequestAsync<TResponse>(request, timeout < MaxTimeout ? timeout : MaxTimeout), ErrorCode.None);
+            var effectiveMs = timeoutMs > 0 ? timeoutMs : broker.Settings.GetInt("request.timeout.ms");
+            var timeout = TimeSpan.FromMilliseconds(effectiveMs);
+            if (timeout > MaxTimeout)
+            {
+                timeout = MaxTimeout;
+            }
+
+            var response = await broker.Controller.RequestAsync<TResponse>(request, timeout);
+            return (response, ErrorCode.None);
         }
         catch (TimeoutException)
         {

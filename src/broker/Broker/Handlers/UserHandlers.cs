@@ -14,51 +14,72 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeUserScramCredentialsRequest request)
     {
         var users = broker.Image.Access.Users;
-        var asked = request.Users is { Count: > 0 } named
-            ? named.GroupBy(user => user.Name, StringComparer.Ordinal).Select(group => (group.Key, group.Count()))
-            : users.Keys.Select(name => (name, 1));
-        return ResponseTo(new DescribeUserScramCredentialsResponse
+        var response = new DescribeUserScramCredentialsResponse();
+        if (request.Users is not { Count: > 0 })
         {
-            Results = [.. asked.Select(entry => entry switch
+            response.Results.AddRange(users.Select(user => Described(user.Key, user.Value)));
+            return ResponseTo(response);
+        }
+
+        foreach (var occurrences in request.Users.GroupBy(user => user.Name, StringComparer.Ordinal))
+        {
+            var name = occurrences.Key;
+            if (occurrences.Count() > 1)
             {
-                (var name, > 1) => Failed(name, ErrorCode.DuplicateResource, "Each user must appear at most once."),
-                var (name, _) when users.TryGetValue(name, out var credentials) => Described(name, credentials),
-                var (name, _) => Failed(name, ErrorCode.ResourceNotFound, $"There is no user '{ErrorText.Clip(name)}' with a SCRAM credential."),
-            })],
-        });
+                response.Results.Add(Failed(name, ErrorCode.DuplicateResource, "Each user must appear at most once."));
+            }
+            else if (users.TryGetValue(name, out var credentials))
+            {
+                response.Results.Add(Described(name, credentials));
+            }
+            else
+            {
+                var message = $"There is no user '{ErrorText.Clip(name)}' with a SCRAM credential.";
+                response.Results.Add(Failed(name, ErrorCode.ResourceNotFound, message));
+            }
+        }
+
+        return ResponseTo(response);
     }
 
     protected override IResponseMessage Reject(DescribeUserScramCredentialsRequest request, short version, ErrorCode error) =>
         new DescribeUserScramCredentialsResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error) };
 
     private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Described(
-        string name, UserCredentials credentials) => new()
+        string name, UserCredentials credentials)
+    {
+        var result = new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { User = name };
+        foreach (var hash in ScramHashes.All)
         {
-            User = name,
-            CredentialInfos = [.. ScramHashes.All.Where(hash => credentials[hash] is not null).Select(hash =>
-                new DescribeUserScramCredentialsResponse.CredentialInfo { Mechanism = (sbyte)hash, Iterations = credentials[hash]!.Iterations })],
-        };
+            if (credentials[hash] is { } credential)
+            {
+                result.CredentialInfos.Add(new() { Mechanism = (sbyte)hash, Iterations = credential.Iterations });
+            }
+        }
 
-    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Failed(string name, ErrorCode error, string why) =>
-        new() { User = name, ErrorCode = error, ErrorMessage = why };
+        return result;
+    }
+
+    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Failed(string name, ErrorCode error, string message) =>
+        new() { User = name, ErrorCode = error, ErrorMessage = message };
 }
 
 /// <summary>Adds, changes and removes users that log in by SCRAM, through the controller (KIP-554).</summary>
 public sealed class AlterUserScramCredentialsHandler(BrokerContext broker) : ForwardingHandler<AlterUserScramCredentialsRequest>(
     broker, ApiKey.AlterUserScramCredentials, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error, string? message) => new()
+    protected override AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error, string? message)
     {
-        Results = [.. request.Deletions.Select(deletion => deletion.Name)
-            .Concat(request.Upsertions.Select(upsertion => upsertion.Name))
-            .Distinct(StringComparer.Ordinal)
-            .Select(name => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult
-            {
-                User = name,
-                ErrorCode = error,
-                ErrorMessage = message
-            })],
-    };
+        var deletedUsers = request.Deletions.Select(deletion => deletion.Name);
+        var upsertedUsers = request.Upsertions.Select(upsertion => upsertion.Name);
+        var response = new AlterUserScramCredentialsResponse();
+        foreach (var name in deletedUsers.Concat(upsertedUsers).Distinct(StringComparer.Ordinal))
+        {
+            response.Results.Add(new() { User = name, ErrorCode = error, ErrorMessage = message });
+        }
+
+        return response;
+    }
 }
 
 /// <summary>Returns the stored SCRAM keys, so that another cluster's mirror can copy them. The API is Milena's own.</summary>
@@ -68,31 +89,32 @@ public sealed class AlterUserScramCredentialsHandler(BrokerContext broker) : For
 public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiHandler<DescribeScramKeysRequest>(
     ApiKey.DescribeScramKeys, new(0, 0), [new(Operation.Alter, ResourceType.Cluster), new(Operation.ClusterAction, ResourceType.Cluster)])
 {
-    /// <summary>It compares this cluster's keys with those of its source. Only principals with ClusterAction can log in as a service.</summary>
+    /// <summary>The local mirror service compares this cluster's keys with those of its source. Only principals with ClusterAction can log in as a service.</summary>
     private static readonly Principal OwnMirror = Principal.Service("mirror");
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeScramKeysRequest request) =>
-        context.Connection.Principal != OwnMirror && !context.Allows(Operation.ClusterAction, Resource.Cluster)
-            ? ResponseTo(Reject(request, context.ApiVersion, ErrorCode.ClusterAuthorizationFailed))
-            : ResponseTo(new DescribeScramKeysResponse
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeScramKeysRequest request)
+    {
+        if (context.Connection.Principal != OwnMirror && !context.Allows(Operation.ClusterAction, Resource.Cluster))
+        {
+            return ResponseTo(Reject(request, context.ApiVersion, ErrorCode.ClusterAuthorizationFailed));
+        }
+
+        var credentials =
+            from user in broker.Image.Access.Users
+            from hash in ScramHashes.All
+            let credential = user.Value[hash]
+            where credential is not null
+            select new DescribeScramKeysResponse.StoredCredential
             {
-                Credentials =
-                [
-                    .. from user in broker.Image.Access.Users
-                       from hash in ScramHashes.All
-                       let credential = user.Value[hash]
-                       where credential is not null
-                       select new DescribeScramKeysResponse.StoredCredential
-                       {
-                           Name = user.Key,
-                           Mechanism = (sbyte)hash,
-                           Iterations = credential.Iterations,
-                           Salt = credential.Salt,
-                           StoredKey = credential.StoredKey,
-                           ServerKey = credential.ServerKey,
-                       },
-                ],
-            });
+                Name = user.Key,
+                Mechanism = (sbyte)hash,
+                Iterations = credential.Iterations,
+                Salt = credential.Salt,
+                StoredKey = credential.StoredKey,
+                ServerKey = credential.ServerKey,
+            };
+        return ResponseTo(new DescribeScramKeysResponse { Credentials = [.. credentials] });
+    }
 
     protected override IResponseMessage Reject(DescribeScramKeysRequest request, short version, ErrorCode error) =>
         new DescribeScramKeysResponse { ErrorCode = error };

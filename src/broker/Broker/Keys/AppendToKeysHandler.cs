@@ -8,7 +8,10 @@ using Milena.Storage;
 
 namespace Milena.Broker.Keys;
 
-/// <summary>Appends batches, each if its key has the expected version and it is valid as a produced one. The API is Milena's own.</summary>
+/// <summary>
+/// Appends each batch if its key has the expected version, and if it passes the validation of Produce. The API is
+/// Milena's own.
+/// </summary>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
 public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? schemas = null)
     : ApiHandler<AppendToKeysRequest>(ApiKey.AppendToKeys, new(0, 0), [new(Operation.Write, ResourceType.Topic)])
@@ -24,9 +27,9 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         }
 
         // All are started before the first is awaited, so that they share writes and commits.
-        var started = request.Appends.ConvertAll(append => AppendAsync(context, append, request.TimeoutMs));
+        var pendingAppends = request.Appends.ConvertAll(append => AppendAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
-        foreach (var pending in started)
+        foreach (var pending in pendingAppends)
         {
             var result = await pending;
             response.Results.Add(new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
@@ -42,10 +45,18 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return $"The expected version {append.ExpectedVersion} is below {KeyVersion.Any}.";
         }
 
-        // The validator reports a header that cannot be read.
-        return RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None ? null
-            : header.HasProducerId || header.IsTransactional ? "A conditional append has no producer id, and is in no transaction."
-            : KeyIndexes.CheckLimits(keyBytes: 0, header.RecordCount);
+        if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
+        {
+            // The validator reports a header that cannot be read.
+            return null;
+        }
+
+        if (header.HasProducerId || header.IsTransactional)
+        {
+            return "A conditional append has no producer id, and is in no transaction.";
+        }
+
+        return KeyIndexes.CheckLimits(keyBytes: 0, header.RecordCount);
     }
 
     private async Task<KeyResult> AppendAsync(RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
@@ -66,7 +77,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return new KeyResult(ReadOnlyTopics.Error, reason);
         }
 
-        var valid = Validate(leader, append, out failure, out var needsSchemas);
+        var validatedAppend = Validate(leader, append, out failure, out var needsSchemas);
         if (needsSchemas)
         {
             if (await schemas!.RefreshAsync(context.Connection.Closed) is { } problem)
@@ -74,14 +85,19 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
                 return new KeyResult(ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {problem}");
             }
 
-            valid = Validate(leader, append, out failure, out _);
+            validatedAppend = Validate(leader, append, out failure, out _);
         }
 
-        var result = valid is null ? failure : await broker.Replicas.Keys.AppendAsync(leader, valid, timeoutMs);
+        var result = failure;
+        if (validatedAppend is not null)
+        {
+            result = await broker.Replicas.Keys.AppendAsync(leader, validatedAppend, timeoutMs);
+        }
+
         if (result.Error != KeyIndexes.Conflict)
         {
             broker.Replicas.Traffic.Produced(
-                leader.TopicPartition.Topic, result.Error == ErrorCode.None, valid?.RecordCount ?? 0, append.Records.Length);
+                leader.TopicPartition.Topic, result.Error == ErrorCode.None, validatedAppend?.RecordCount ?? 0, append.Records.Length);
         }
 
         return result;
@@ -100,17 +116,22 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
         // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
         var batch = append.Records.Memory.ToArray();
-        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
-        var keys = new OneKey(KeyTopics.PlacementOf(broker, leader), schemaCheck);
-        var validation = BatchValidator.Validate(
-            batch, leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { RecordCheck = keys });
+        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement ? new SchemaCheck(requirement, schemas) : null;
+        var keyCheck = new OneKey(KeyTopics.PlacementOf(broker, leader), schemaCheck);
+        var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var validation = BatchValidator.Validate(batch, rules with { RecordCheck = keyCheck });
         using var recompressed = validation.Replacement;
-        failure = new KeyResult(validation.Error, validation.RecordErrors is [var first, ..] ? first.Message : validation.Message);
-        needsSchemas = !validation.IsValid && schemaCheck is { MayPassLater: true };
-        return validation.IsValid
-            ? new KeyAppend(
-                recompressed?.Span.ToArray() ?? batch, validation.RecordCount, keys.Key!.Value, keys.AppendId, append.IsIdNew, append.ExpectedVersion)
-            : null;
+        var message = validation.RecordErrors is [var firstError, ..] ? firstError.Message : validation.Message;
+        failure = new KeyResult(validation.Error, message);
+        if (!validation.IsValid)
+        {
+            needsSchemas = schemaCheck is { MayPassLater: true };
+            return null;
+        }
+
+        var storedBatch = recompressed?.Span.ToArray() ?? batch;
+        return new KeyAppend(
+            storedBatch, validation.RecordCount, keyCheck.Key!.Value, keyCheck.AppendId, append.IsIdNew, append.ExpectedVersion);
     }
 
     /// <summary>Checks that all records of a batch have one key, and notes it with the append id of the last record.</summary>
@@ -123,7 +144,12 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         public string? FindProblem(in RecordView record)
         {
             var hash = KeyHash.Of(record.Key);
-            if (!record.HasKey || (Key ??= hash) != hash || AppendId is not null)
+            if (record.HasKey)
+            {
+                Key ??= hash;
+            }
+
+            if (!record.HasKey || Key != hash || AppendId is not null)
             {
                 return $"All records of an append must have the same key, and only the last may have the header {KeyIndexes.AppendIdHeader}.";
             }

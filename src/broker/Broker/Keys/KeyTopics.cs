@@ -16,18 +16,48 @@ internal static class KeyTopics
         BrokerContext broker, RequestContext context, Operation operation, Guid topicId, int partition, out KeyResult failure)
     {
         var topic = broker.Image.FindTopic(topicId);
-        Replica? leader = null;
-        var error = topic is null ? ErrorCode.UnknownTopicId : context.Check(operation, Resource.Topic(topic.Name));
-        error = error == ErrorCode.None ? broker.FindLeader(topicId, partition, currentLeaderEpoch: -1, out leader) : error;
-        failure = error != ErrorCode.None ? new KeyResult(error)
-            : leader!.Log.Settings.KeyIndex ? default
-            // The setting reaches a replica just after the metadata.
-            : KeyIndexRules.IsOn(broker.Image.ConfigOf(ConfigResource.Topic(topic!.Name))) ? new KeyResult(ErrorCode.OffsetNotAvailable)
-            : new KeyResult(ErrorCode.InvalidConfig, $"The topic {topic.Name} has no key index. Create a topic with {KeyIndexes.Setting}=true.");
-        return failure.Error == ErrorCode.None ? leader : null;
+        if (topic is null)
+        {
+            failure = new KeyResult(ErrorCode.UnknownTopicId);
+            return null;
+        }
+
+        var error = context.Check(operation, Resource.Topic(topic.Name));
+        if (error != ErrorCode.None)
+        {
+            failure = new KeyResult(error);
+            return null;
+        }
+
+        error = broker.FindLeader(topicId, partition, currentLeaderEpoch: -1, out var leader);
+        if (error != ErrorCode.None)
+        {
+            failure = new KeyResult(error);
+            return null;
+        }
+
+        if (!leader!.Log.Settings.KeyIndex)
+        {
+            failure = CreateMissingIndexError(broker.Image, topic);
+            return null;
+        }
+
+        failure = default;
+        return leader;
     }
 
-    /// <summary>The conditions for the keys that a leader takes.</summary>
+    private static KeyResult CreateMissingIndexError(MetadataImage image, TopicImage topic)
+    {
+        // The setting reaches a replica just after the metadata, so the client should retry.
+        if (KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(topic.Name))))
+        {
+            return new KeyResult(ErrorCode.OffsetNotAvailable);
+        }
+
+        return new KeyResult(ErrorCode.InvalidConfig, $"The topic {topic.Name} has no key index. Create a topic with {KeyIndexes.Setting}=true.");
+    }
+
+    /// <summary>Creates the check that keys belong in the leader's partition.</summary>
     public static KeyPlacement PlacementOf(BrokerContext broker, Replica leader, IRecordCheck? next = null) =>
         new(leader.Id.Partition, broker.Image.FindTopic(leader.Id.TopicId)?.Partitions.Length ?? 1, next);
 }
@@ -36,16 +66,35 @@ internal static class KeyTopics
 /// <param name="next">The topic's other conditions; null for none.</param>
 internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? next) : IRecordCheck
 {
-    public string? FindProblem(in RecordView record) => (record.HasKey ? FindProblem(record.Key) : null) ?? next?.FindProblem(record);
+    public string? FindProblem(in RecordView record)
+    {
+        if (record.HasKey && FindProblem(record.Key) is { } problem)
+        {
+            return problem;
+        }
+
+        return next?.FindProblem(record);
+    }
 
     public string? FindProblem(ReadOnlySpan<byte> key) =>
         KeyIndexes.CheckLimits(key.Length) ?? CheckPartition(key, partition, partitions, "topic with a key index");
 
     /// <param name="kind">The kind of topic that demands the Java client's placement, for the message.</param>
     /// <returns>Null if the key belongs in the partition.</returns>
-    public static string? CheckPartition(ReadOnlySpan<byte> key, int partition, int partitions, string kind) =>
-        partitions == 1 || Murmur2Hash.PartitionOf(key, partitions) == partition
-            ? null
-            : $"This key belongs in partition {Murmur2Hash.PartitionOf(key, partitions)} of the {kind}, not in {partition}. "
-                + "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random.";
+    public static string? CheckPartition(ReadOnlySpan<byte> key, int partition, int partitions, string kind)
+    {
+        if (partitions == 1)
+        {
+            return null;
+        }
+
+        var expectedPartition = Murmur2Hash.PartitionOf(key, partitions);
+        if (expectedPartition == partition)
+        {
+            return null;
+        }
+
+        return $"This key belongs in partition {expectedPartition} of the {kind}, not in {partition}. "
+            + "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random.";
+    }
 }

@@ -24,9 +24,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return new ReadKeyResponse { ErrorCode = failure.Error, ErrorMessage = failure.Message };
         }
 
-        var problem = request.FromVersion < KeyRequests.Latest || request.MaxRecords < 0
-            ? "The version must be -1 or more, and the number of records 0 or more."
-            : KeyTopics.PlacementOf(broker, leader).FindProblem(request.Key.Span);
+        var problem = ValidateRequest(request, leader);
         if (problem is not null)
         {
             return new ReadKeyResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem };
@@ -34,11 +32,11 @@ public sealed class ReadKeyHandler(BrokerContext broker)
 
         var maxBytes = Math.Min(MaxBytes, broker.FindFetchAllowance(context) ?? MaxBytes);
         var response = new ReadKeyResponse();
-        var bytes = 0L;
-        var free = Memory<byte>.Empty;
+        var copiedBytes = 0L;
+        var freeBuffer = Memory<byte>.Empty;
         var result = await broker.Replicas.Keys.ReadAsync(
-            leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : Add);
-        broker.Replicas.Traffic.Fetched(leader.TopicPartition.Topic, result.Error == ErrorCode.None, bytes);
+            leader, KeyHash.Of(request.Key.Span), request.FromVersion, request.MaxRecords == 0 ? null : AddRecord);
+        broker.Replicas.Traffic.Fetched(leader.TopicPartition.Topic, result.Error == ErrorCode.None, copiedBytes);
         if (result.Error != ErrorCode.None)
         {
             return new ReadKeyResponse { ErrorCode = result.Error, ErrorMessage = result.Message };
@@ -48,32 +46,51 @@ public sealed class ReadKeyHandler(BrokerContext broker)
         response.NextVersion = result.NextVersion;
         return response;
 
-        bool Add(in RecordBatchHeader header, in RecordView record)
+        // Returns whether the response has room for more records.
+        bool AddRecord(in RecordBatchHeader header, in RecordView record)
         {
             var length = record.Value.Length + record.RawHeaders.Length;
-            if (free.Length < length)
+            if (freeBuffer.Length < length)
             {
-                free = GC.AllocateUninitializedArray<byte>(Math.Max(length, (int)Math.Min(bytes, MaxSharedBytes)));
+                freeBuffer = GC.AllocateUninitializedArray<byte>(Math.Max(length, (int)Math.Min(copiedBytes, MaxSharedBytes)));
             }
 
-            var copy = free[..length];
-            free = free[length..];
+            var copy = freeBuffer[..length];
+            freeBuffer = freeBuffer[length..];
             record.Value.CopyTo(copy.Span);
             record.RawHeaders.CopyTo(copy.Span[record.Value.Length..]);
             response.Records.Add(new()
             {
                 Offset = header.BaseOffset + record.OffsetDelta,
-                TimestampMs = header.TimestampType == TimestampType.LogAppendTime
-                    ? header.MaxTimestamp
-                    : header.BaseTimestamp + record.TimestampDelta,
+                TimestampMs = GetTimestampMs(header, record),
                 LeaderEpoch = header.LeaderEpoch,
                 HasValue = record.HasValue,
                 Value = copy[..record.Value.Length],
                 HeaderCount = record.HeaderCount,
                 Headers = copy[record.Value.Length..],
             });
-            bytes += copy.Length;
-            return response.Records.Count < request.MaxRecords && bytes < Math.Min(request.MaxBytes, maxBytes);
+            copiedBytes += copy.Length;
+            return response.Records.Count < request.MaxRecords && copiedBytes < Math.Min(request.MaxBytes, maxBytes);
         }
+    }
+
+    private string? ValidateRequest(ReadKeyRequest request, Replica leader)
+    {
+        if (request.FromVersion < KeyRequests.Latest || request.MaxRecords < 0)
+        {
+            return "The version must be -1 or more, and the number of records 0 or more.";
+        }
+
+        return KeyTopics.PlacementOf(broker, leader).FindProblem(request.Key.Span);
+    }
+
+    private static long GetTimestampMs(in RecordBatchHeader header, in RecordView record)
+    {
+        if (header.TimestampType == TimestampType.LogAppendTime)
+        {
+            return header.MaxTimestamp;
+        }
+
+        return header.BaseTimestamp + record.TimestampDelta;
     }
 }

@@ -38,9 +38,11 @@ public sealed class RequestTimes(TimeProvider time)
 
         public bool IsOfFollowers => isOfFollowers;
 
-        /// <summary>How often each version was asked, without those that never were.</summary>
+        /// <summary>The number of requests of each version that has been used.</summary>
         public IEnumerable<(int Version, long Count)> ByVersion =>
-            _versions.Select((count, version) => (version, Interlocked.Read(ref _versions[version]))).Where(entry => entry.Item2 > 0);
+            Enumerable.Range(0, _versions.Length)
+                .Select(version => (Version: version, Count: Interlocked.Read(ref _versions[version])))
+                .Where(entry => entry.Count > 0);
 
         public Durations this[RequestPart part] => _parts[(int)part];
 
@@ -80,13 +82,15 @@ public sealed class RequestTimes(TimeProvider time)
     internal void Begin(RequestContext context, IRequestMessage request)
     {
         var isOfFollower = request is FetchRequest fetch && RequestQuotas.IsOfFollower(fetch);
-        ref var kind = ref _kinds[isOfFollower ? ApiKeys : context.ApiKey];
+        var index = isOfFollower ? ApiKeys : context.ApiKey;
+        ref var kind = ref _kinds[index];
         if (Volatile.Read(ref kind) is null)
         {
             Interlocked.CompareExchange(ref kind, new Kind((ApiKey)context.ApiKey, isOfFollower, time), null);
         }
 
-        (context.Meter, context.StartedAt) = (kind, context.Connection.Time.GetTimestamp());
+        context.Meter = kind;
+        context.StartedAt = context.Connection.Time.GetTimestamp();
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

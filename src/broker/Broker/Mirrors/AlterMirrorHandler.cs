@@ -15,7 +15,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
 {
     private const int NamedTopics = 10;
 
-    /// <summary>The settings that can be changed while the source is away.</summary>
+    /// <summary>The settings that can be changed while the source is unreachable.</summary>
     private static readonly string[] Local =
     [
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url", "sql.service.id", "max.bytes.per.second",
@@ -30,7 +30,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return Rejection(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror.");
         }
 
-        if (action != MirrorAction.Start && (action != MirrorAction.Change || request.Settings.TrueForAll(setting => Local.Contains(setting.Name))))
+        if (!NeedsSourceCheck(action, request))
         {
             return await RequestAsync(request);
         }
@@ -67,6 +67,13 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
 
     private static AlterMirrorResponse Rejection(ErrorCode error, string? reason) => new() { ErrorCode = error, ErrorMessage = reason };
 
+    private static bool NeedsSourceCheck(MirrorAction action, AlterMirrorRequest request) => action switch
+    {
+        MirrorAction.Start => true,
+        MirrorAction.Change => request.Settings.Exists(setting => !Local.Contains(setting.Name)),
+        _ => false,
+    };
+
     private string? ProblemOf(MirrorSource source, MirrorImage? mirror, MirrorAction action)
     {
         if (source.Problem is not null)
@@ -84,27 +91,56 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return $"These settings lead to the cluster {source.ClusterId}, and the mirror follows {mirror.SourceClusterId}.";
         }
 
+        return action == MirrorAction.Start ? FindTopicConflict(source, mirror) : null;
+    }
+
+    /// <summary>Reports the source's topics whose names are already in use in this cluster.</summary>
+    private string? FindTopicConflict(MirrorSource source, MirrorImage? mirror)
+    {
         var image = broker.Image;
-        var taken = source.Topics
-            .Where(name => action == MirrorAction.Start && image.FindTopic(name) is { } topic
-                && (mirror is null || image.Mirrors.Find(topic.Id)?.Mirror != mirror.Name))
-            .ToList();
-        if (taken.Select(name => image.Mirrors.Find(image.FindTopic(name)!.Id)).FirstOrDefault(topic => topic is not null) is { } mirrored)
+        var conflicts = new List<string>();
+        foreach (var name in source.Topics)
         {
-            return $"The topic {mirrored.Name} belongs to the mirror '{mirrored.Mirror}'. Leave it out with --exclude-topics, or change that mirror.";
+            if (image.FindTopic(name) is not { } topic)
+            {
+                continue;
+            }
+
+            var mirrored = image.Mirrors.Find(topic.Id);
+            if (mirrored is null)
+            {
+                conflicts.Add(name);
+            }
+            else if (mirror is null || mirrored.Mirror != mirror.Name)
+            {
+                return $"The topic {mirrored.Name} belongs to the mirror '{mirrored.Mirror}'. Leave it out with --exclude-topics, or change that mirror.";
+            }
         }
 
-        var more = taken.Count > NamedTopics ? $" and {taken.Count - NamedTopics} more" : "";
-        return taken.Count == 0
-            ? null
-            : $"This cluster has topics of the same names: {string.Join(", ", taken.Take(NamedTopics))}{more}. "
-                + "Leave them out with --exclude-topics, or delete them here if their records are not needed.";
+        if (conflicts.Count == 0)
+        {
+            return null;
+        }
+
+        var names = string.Join(", ", conflicts.Take(NamedTopics));
+        var more = conflicts.Count > NamedTopics ? $" and {conflicts.Count - NamedTopics} more" : "";
+        return $"This cluster has topics of the same names: {names}{more}. "
+            + "Leave them out with --exclude-topics, or delete them here if their records are not needed.";
     }
 
     private async Task<AlterMirrorResponse> RequestAsync(AlterMirrorRequest request)
     {
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
-        return response ?? Rejection(
-            error, error == ErrorCode.UnknownServerError ? "The controller cannot decide on this. It may run an earlier version." : null);
+        if (response is not null)
+        {
+            return response;
+        }
+
+        if (error == ErrorCode.UnknownServerError)
+        {
+            return Rejection(error, "The controller cannot decide on this. It may run an earlier version.");
+        }
+
+        return Rejection(error, reason: null);
     }
 }

@@ -14,38 +14,43 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeMirrorsRequest request)
     {
         var image = broker.Image;
-        return ResponseTo(new DescribeMirrorsResponse
-        {
-            MetadataOffset = image.Offset,
-            Mirrors =
-            [
-                .. from mirror in image.Mirrors.ByName.Values
-                   where request.Mirror is null || request.Mirror == mirror.Name
-                   select new DescribeMirrorsResponse.DescribedMirror
-                   {
-                       Name = mirror.Name,
-                       SourceClusterId = mirror.SourceClusterId,
-                       IsPaused = mirror.IsPaused,
-                       Settings = [.. mirror.Settings.All.Select(
-                           pair => new DescribeMirrorsResponse.Setting { Name = pair.Key, Value = MirrorSettings.Shown(pair.Key, pair.Value) })],
-                       Topics = [.. image.Mirrors.TopicsOf(mirror.Name).Select(topic => Describe(topic, image.FindTopic(topic.Id), mirror))],
-                       Rounds = broker.MirrorSupervisors?.RoundsOf(mirror.Name) ?? [],
-                   },
-            ],
-        });
+        var mirrors = image.Mirrors.ByName.Values
+            .Where(mirror => request.Mirror is null || request.Mirror == mirror.Name)
+            .Select(mirror => DescribeMirror(image, mirror));
+        return ResponseTo(new DescribeMirrorsResponse { MetadataOffset = image.Offset, Mirrors = [.. mirrors] });
     }
 
     protected override IResponseMessage Reject(DescribeMirrorsRequest request, short version, ErrorCode error) =>
         new DescribeMirrorsResponse { ErrorCode = error };
 
-    private static long Ms(TimeSpan? time) => time is { } known ? Math.Max(0, (long)known.TotalMilliseconds) : -1;
+    private static long Ms(TimeSpan? time) => time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
 
-    private DescribeMirrorsResponse.DescribedTopic Describe(MirroredTopic topic, TopicImage? here, MirrorImage mirror) => new()
+    private DescribeMirrorsResponse.DescribedMirror DescribeMirror(MetadataImage image, MirrorImage mirror)
+    {
+        var settings = mirror.Settings.All.Select(setting => new DescribeMirrorsResponse.Setting
+        {
+            Name = setting.Key,
+            Value = MirrorSettings.Shown(setting.Key, setting.Value),
+        });
+        var topics = image.Mirrors.TopicsOf(mirror.Name)
+            .Select(topic => Describe(topic, image.FindTopic(topic.Id), mirror));
+        return new()
+        {
+            Name = mirror.Name,
+            SourceClusterId = mirror.SourceClusterId,
+            IsPaused = mirror.IsPaused,
+            Settings = [.. settings],
+            Topics = [.. topics],
+            Rounds = broker.MirrorSupervisors?.RoundsOf(mirror.Name) ?? [],
+        };
+    }
+
+    private DescribeMirrorsResponse.DescribedTopic Describe(MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
     {
         Name = topic.Name,
         TopicId = topic.Id,
         SourceTopicId = topic.SourceTopicId,
-        PartitionCount = here?.Partitions.Length ?? 0,
+        PartitionCount = localTopic?.Partitions.Length ?? 0,
         State = (sbyte)topic.State,
         Epoch = topic.Epoch,
         SinceMs = topic.Since.ToUnixTimeMilliseconds(),
@@ -54,24 +59,36 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
         Note = topic.Note,
         SwitchOffsets = [.. topic.SwitchOffsets],
         Marks = [.. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value })],
-        Partitions =
-        [
-            .. from partition in (here?.Partitions ?? []).Index()
-               where topic.IsReadOnly && partition.Item.Leader == broker.BrokerId
-               let progress = broker.MirrorProgress?.Find(topic.Id, partition.Index)
-               where progress is not null
-               select new DescribeMirrorsResponse.DescribedPartition
-               {
-                   Index = partition.Index,
-                   SourceEndOffset = progress.SourceEndOffset,
-                   EndOffset = progress.EndOffset,
-                   HasOpenTransaction = progress.HasOpenTransaction,
-                   HeardAgoMs = Ms(progress.HeardAgo),
-                   CaughtUpAgoMs = Ms(progress.CaughtUpAgo),
-                   Error = progress.Error is { } error ? mirror.Settings.Hide(error) : null,
-                   SealedEpoch = progress.SealedEpoch,
-                   Notice = progress.Notice,
-               },
-        ],
+        Partitions = [.. DescribeLedPartitions(topic, localTopic, mirror)],
     };
+
+    private IEnumerable<DescribeMirrorsResponse.DescribedPartition> DescribeLedPartitions(
+        MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror)
+    {
+        if (localTopic is null || !topic.IsReadOnly)
+        {
+            yield break;
+        }
+
+        foreach (var (index, partition) in localTopic.Partitions.Index())
+        {
+            if (partition.Leader != broker.BrokerId || broker.MirrorProgress?.Find(topic.Id, index) is not { } progress)
+            {
+                continue;
+            }
+
+            yield return new()
+            {
+                Index = index,
+                SourceEndOffset = progress.SourceEndOffset,
+                EndOffset = progress.EndOffset,
+                HasOpenTransaction = progress.HasOpenTransaction,
+                HeardAgoMs = Ms(progress.HeardAgo),
+                CaughtUpAgoMs = Ms(progress.CaughtUpAgo),
+                Error = progress.Error is { } error ? mirror.Settings.Hide(error) : null,
+                SealedEpoch = progress.SealedEpoch,
+                Notice = progress.Notice,
+            };
+        }
+    }
 }

@@ -3,10 +3,10 @@ using Milena.Wire;
 
 namespace Milena.Broker.Mirrors;
 
-/// <summary>What the handlers need of the part of a node that is a client of other clusters.</summary>
+/// <summary>Gives handlers access to the node's mirror supervisors, which are clients of other clusters.</summary>
 public interface IMirrorSupervisors
 {
-    /// <summary>Asks the source that these settings name for its id, and for the topics that they choose.</summary>
+    /// <summary>Queries the source cluster for its id, and for the topics that match the settings.</summary>
     Task<MirrorSource> CheckAsync(MirrorSettings settings);
 
     /// <summary>The status of a mirror's copiers; empty if its supervisor does not run on this node.</summary>
