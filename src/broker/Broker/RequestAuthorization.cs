@@ -24,23 +24,44 @@ public static class RequestAuthorization
     /// <param name="elsewhere">Another resource on which the same right is enough.</param>
     public static bool Allows(this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
     {
-        var isAllowed = (elsewhere is { } other && context.WouldAllow(operation, other)) || context.WouldAllow(operation, resource);
-        // Do not audit every repeated rejection: a service that looks for its topic every second would flood the audit.
-        var isRepeated = !isAllowed && context.Connection.Principal.Type == Principal.ServiceType
-            && context.ServiceRefused?.Invoke(context.Connection.Principal, operation, resource) == false && operation == Operation.Describe;
-        if (!isRepeated && context.Audit is { } audit && audit.Wants(context.Connection.Principal, operation, resource, isAllowed)
-            && (context.Audited ??= []).Add((operation, resource)))
+        var isAllowedElsewhere = elsewhere is { } other && context.WouldAllow(operation, other);
+        var isAllowed = isAllowedElsewhere || context.WouldAllow(operation, resource);
+        if (!isAllowed && context.Connection.Principal.Type == Principal.ServiceType)
         {
-            audit.Add(new AuditEvent.Decision(
-                audit.Now, $"kafka.{(ApiKey)context.ApiKey}", context.Connection.Principal, context.Connection.Host, operation, resource, isAllowed)
+            // Do not audit every repeated rejection: a service that looks for its topic every second would flood the audit.
+            var isReported = context.ServiceRefused?.Invoke(context.Connection.Principal, operation, resource) ?? true;
+            if (!isReported && operation == Operation.Describe)
             {
-                ClientId = context.ClientId,
-                CorrelationId = context.CorrelationId,
-                About = [.. AuditedNames.Of(context.Message)],
-            });
+                return false;
+            }
         }
 
+        AuditDecision(context, operation, resource, isAllowed);
         return isAllowed;
+    }
+
+    private static void AuditDecision(RequestContext context, Operation operation, Resource resource, bool isAllowed)
+    {
+        var connection = context.Connection;
+        if (context.Audit is not { } audit || !audit.Wants(connection.Principal, operation, resource, isAllowed))
+        {
+            return;
+        }
+
+        context.Audited ??= [];
+        var isFirstInRequest = context.Audited.Add((operation, resource));
+        if (!isFirstInRequest)
+        {
+            return;
+        }
+
+        audit.Add(new AuditEvent.Decision(
+            audit.Now, $"kafka.{(ApiKey)context.ApiKey}", connection.Principal, connection.Host, operation, resource, isAllowed)
+        {
+            ClientId = context.ClientId,
+            CorrelationId = context.CorrelationId,
+            About = [.. AuditedNames.Of(context.Message)],
+        });
     }
 
     /// <summary>
@@ -72,7 +93,8 @@ public static class RequestAuthorization
                 return false;
             }
 
-            (rejected ??= []).Add(item);
+            rejected ??= [];
+            rejected.Add(item);
             return true;
         });
         return rejected is null ? [] : rejected;
@@ -81,8 +103,14 @@ public static class RequestAuthorization
     /// <summary>All that the client may do with a resource, as a bit set of Kafka's operation codes (KIP-430).</summary>
     public static int AuthorizedOperations(this RequestContext context, Resource resource)
     {
+        var operations = resource.Type switch
+        {
+            ResourceType.Topic => OnTopics,
+            ResourceType.Group => OnGroups,
+            _ => OnCluster,
+        };
         var allowed = 0;
-        foreach (var operation in resource.Type switch { ResourceType.Topic => OnTopics, ResourceType.Group => OnGroups, _ => OnCluster })
+        foreach (var operation in operations)
         {
             if (context.WouldAllow(operation, resource))
             {

@@ -44,14 +44,18 @@ public sealed class RequestDispatcher : IRequestDispatcher
 
     public IEnumerable<IApiHandler> Handlers => _handlers.OfType<IApiHandler>();
 
-    public IEnumerable<ApiInfo> Served => Handlers.Where(handler => handler.IsAdvertised).Select(handler => ApiCatalog.Find((short)handler.Key)! with
-    {
-        MinVersion = handler.Versions.Min,
-        MaxVersion = handler.Versions.Max
-    });
+    public IEnumerable<ApiInfo> Served => Handlers.Where(handler => handler.IsAdvertised).Select(DescribeApi);
 
-    public bool Serves(short apiKey, short apiVersion) =>
-        HandlerOf(apiKey) is { Versions: var versions } && apiVersion >= versions.Min && apiVersion <= versions.Max;
+    public bool Serves(short apiKey, short apiVersion)
+    {
+        if (HandlerOf(apiKey) is not { } handler)
+        {
+            return false;
+        }
+
+        var versions = handler.Versions;
+        return apiVersion >= versions.Min && apiVersion <= versions.Max;
+    }
 
     /// <summary>
     /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix their order before the handler
@@ -70,15 +74,22 @@ public sealed class RequestDispatcher : IRequestDispatcher
         context.Audit = _audit;
         context.ServiceRefused = _serviceRejected;
         context.Message = _audit is null ? null : request;
-        if (handler is IGuardedApiHandler guarded
-            && context.Check(handler.Permissions[0].Operation, guarded.ResourceOf(request)) is var error and not ErrorCode.None)
+        if (handler is IGuardedApiHandler guarded)
         {
-            return ValueTask.FromResult<IResponseMessage?>(guarded.Reject(request, context.ApiVersion, error));
+            var error = context.Check(handler.Permissions[0].Operation, guarded.ResourceOf(request));
+            if (error != ErrorCode.None)
+            {
+                return ValueTask.FromResult<IResponseMessage?>(guarded.Reject(request, context.ApiVersion, error));
+            }
         }
 
         Times.Begin(context, request);
-        return RequestTimes.Measure(
-            context, _quotas is { AreSet: true } quotas ? quotas.HandleAsync(handler, context, request) : handler.HandleAsync(context, request));
+        if (_quotas is { AreSet: true })
+        {
+            return RequestTimes.Measure(context, _quotas.HandleAsync(handler, context, request));
+        }
+
+        return RequestTimes.Measure(context, handler.HandleAsync(context, request));
     }
 
     public IResponseMessage UnsupportedApiVersions()
@@ -89,6 +100,12 @@ public sealed class RequestDispatcher : IRequestDispatcher
             ErrorCode = ErrorCode.UnsupportedVersion,
             ApiKeys = [new() { ApiKey = api.Key, MinVersion = api.MinVersion, MaxVersion = api.MaxVersion }],
         };
+    }
+
+    private static ApiInfo DescribeApi(IApiHandler handler)
+    {
+        var api = ApiCatalog.Find((short)handler.Key)!;
+        return api with { MinVersion = handler.Versions.Min, MaxVersion = handler.Versions.Max };
     }
 
     private IApiHandler? HandlerOf(short apiKey) => apiKey >= 0 && apiKey < _handlers.Length ? _handlers[apiKey] : null;

@@ -38,11 +38,11 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         // Charge before the append, so that the requests that a producer has sent ahead wait too.
         var pause = ChargeProducer(context, request);
         context.Connection.Throttle.Pause(context.ApiKey, pause);
-        var began = Stopwatch.GetTimestamp();
-        var result = handler.HandleAsync(context, request);
-        var busy = Stopwatch.GetElapsedTime(began);
-        var response = await result;
-        pause = Longer(pause, ChargeRequestTime(context, busy));
+        var startedAt = Stopwatch.GetTimestamp();
+        var pendingResponse = handler.HandleAsync(context, request);
+        var handlerTime = Stopwatch.GetElapsedTime(startedAt);
+        var response = await pendingResponse;
+        pause = Longer(pause, ChargeRequestTime(context, handlerTime));
         pause = Longer(pause, ChargeConsumer(context, response));
         if (response is IThrottledResponse throttled)
         {
@@ -67,9 +67,9 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         return quotas.Take(QuotaKeys.ProducerByteRate, context.Connection.Principal, context.ClientId, context.RequestBytes ?? recordBytes);
     }
 
-    private TimeSpan ChargeRequestTime(RequestContext context, TimeSpan busy)
+    private TimeSpan ChargeRequestTime(RequestContext context, TimeSpan handlerTime)
     {
-        var pause = quotas.Take(QuotaKeys.RequestPercentage, context.Connection.Principal, context.ClientId, 100 * busy.TotalSeconds);
+        var pause = quotas.Take(QuotaKeys.RequestPercentage, context.Connection.Principal, context.ClientId, 100 * handlerTime.TotalSeconds);
         // One stall of the broker must not cost a client its group membership (KIP-124).
         return pause < quotas.Sample ? pause : quotas.Sample;
     }
@@ -83,12 +83,18 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         }
 
         var pause = quotas.Take(QuotaKeys.ConsumerByteRate, context.Connection.Principal, context.ClientId, bytes);
-        return pause > TimeSpan.Zero ? pause + (MaxFetchJitter * Random.Shared.NextDouble()) : TimeSpan.Zero;
+        if (pause <= TimeSpan.Zero)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var jitter = MaxFetchJitter * Random.Shared.NextDouble();
+        return pause + jitter;
     }
 
     internal static bool IsOfFollower(FetchRequest fetch) => fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
 
-    private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;
+    private static TimeSpan Longer(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
     private static bool IsOfBroker(IApiHandler handler, IRequestMessage request) => request switch
     {

@@ -19,14 +19,15 @@ public sealed partial class ServiceErrors(ILogger logger)
     internal bool TryReport(Principal principal, Operation operation, Resource resource)
     {
         var key = (principal, operation, resource);
-        // Services retry constantly, so a rejection is logged only when its count reaches a power of two.
         if (_counts.Count >= MaxKnown && !_counts.ContainsKey(key))
         {
             // The table is full: do not log the rejection, but let the audit record it.
             return true;
         }
 
-        if (!BitOperations.IsPow2(_counts.AddOrUpdate(key, 1, (_, count) => count + 1)))
+        // Services retry constantly, so a rejection is logged only when its count reaches a power of two.
+        var occurrences = _counts.AddOrUpdate(key, 1, (_, count) => count + 1);
+        if (!BitOperations.IsPow2(occurrences))
         {
             return false;
         }

@@ -63,10 +63,10 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             return;
         }
 
-        var queue = new WaitingBatches.Key(batch.TopicId, batch.Data.Index);
-        if (_waiting.MustWait(queue, error))
+        var queueKey = new WaitingBatches.Key(batch.TopicId, batch.Data.Index);
+        if (_waiting.MustWait(queueKey, error))
         {
-            append.Queued = QueueAsync(queue, batch, append);
+            append.Queued = QueueAsync(queueKey, batch, append);
             return;
         }
 
@@ -77,24 +77,31 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         }
 
         // Use a queue per producer, so that other producers do not wait for this transaction.
-        queue = queue with { ProducerId = TransactionalProducerId(batch) };
-        var isBehindOthers = queue.ProducerId >= 0 && _waiting.MustWait(queue, ErrorCode.None);
+        queueKey = queueKey with { ProducerId = TransactionalProducerId(batch) };
+        var isBehindOthers = queueKey.ProducerId >= 0 && _waiting.MustWait(queueKey, ErrorCode.None);
         var attempt = isBehindOthers ? Attempt.NeedsTurn : TryAppend(batch, leader!, ref append);
         if (attempt != Attempt.Done)
         {
-            append.Queued = QueueAsync(queue, batch, append);
+            append.Queued = QueueAsync(queueKey, batch, append);
         }
     }
 
     /// <returns>-1 for a batch outside of transactions.</returns>
-    private static long TransactionalProducerId(in ProducedBatch batch) =>
-        batch.Request.TransactionalId is not null && RecordBatchHeader.TryRead(batch.Data.Records.Memory.Span, out var header) == ErrorCode.None
-        && header.IsTransactional ? header.ProducerId : -1;
+    private static long TransactionalProducerId(in ProducedBatch batch)
+    {
+        if (batch.Request.TransactionalId is null)
+        {
+            return -1;
+        }
 
-    private async Task<PartitionAppend> QueueAsync(WaitingBatches.Key queue, ProducedBatch batch, PartitionAppend append)
+        var hasHeader = RecordBatchHeader.TryRead(batch.Data.Records.Memory.Span, out var header) == ErrorCode.None;
+        return hasHeader && header.IsTransactional ? header.ProducerId : -1;
+    }
+
+    private async Task<PartitionAppend> QueueAsync(WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
     {
         using var bytes = batch.Context.HoldBytes();
-        return await _waiting.RunAsync(queue, () => AppendQueuedAsync(batch, append));
+        return await _waiting.RunAsync(queueKey, () => AppendQueuedAsync(batch, append));
     }
 
     private async ValueTask<PartitionAppend> AppendQueuedAsync(ProducedBatch batch, PartitionAppend append)
@@ -107,15 +114,26 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             var producer = new TransactionalProducer(header.ProducerId, header.ProducerEpoch);
             var (error, message) =
                 await transactions!.VerifyAsync(batch.Request.TransactionalId!, append.Leader!, producer, batch.Context.ApiVersion, closed);
-            attempt = error == ErrorCode.None ? TryAppendToCurrentLeader(batch, ref append) : Reject(append, error, message);
+            if (error != ErrorCode.None)
+            {
+                Reject(append, error, message);
+                return append;
+            }
+
+            attempt = TryAppendToCurrentLeader(batch, ref append);
         }
 
         if (attempt == Attempt.NeedsSchemas)
         {
-            // Producers retry after NOT_ENOUGH_REPLICAS, and it guarantees that nothing was appended.
-            attempt = await schemas!.RefreshAsync(closed) is { } failure
-                ? Reject(append, ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {failure}")
-                : TryAppendToCurrentLeader(batch, ref append, hasAllSchemas: true);
+            var failure = await schemas!.RefreshAsync(closed);
+            if (failure is not null)
+            {
+                // Producers retry after NOT_ENOUGH_REPLICAS, and it guarantees that nothing was appended.
+                Reject(append, ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {failure}");
+                return append;
+            }
+
+            attempt = TryAppendToCurrentLeader(batch, ref append, hasAllSchemas: true);
         }
 
         // Checked last, because the transaction may end during either wait.
@@ -131,7 +149,12 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
     private Attempt TryAppendToCurrentLeader(in ProducedBatch batch, ref PartitionAppend append, bool hasAllSchemas = false)
     {
         var error = broker.FindLeader(batch.TopicId, batch.Data.Index, currentLeaderEpoch: -1, out var leader);
-        return error == ErrorCode.None ? TryAppend(batch, leader!, ref append, hasAllSchemas) : Reject(append, error);
+        if (error != ErrorCode.None)
+        {
+            return Reject(append, error);
+        }
+
+        return TryAppend(batch, leader!, ref append, hasAllSchemas);
     }
 
     /// <param name="hasAllSchemas">True if all schemas that were registered before the request are loaded.</param>
@@ -152,7 +175,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         append.Bytes = length;
         append.RecordCount = hasHeader ? header.RecordCount : 0;
 
-        var entry = Log.AnyTransaction;
+        var transactionEntry = Log.AnyTransaction;
         if (hasHeader && header.IsTransactional && transactions is not null)
         {
             if (request.TransactionalId is not { } id || context.Check(Operation.Write, Resource.TransactionalId(id)) != ErrorCode.None)
@@ -165,10 +188,11 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
                 return Attempt.NeedsVerification;
             }
 
-            entry = verified;
+            transactionEntry = verified;
         }
 
-        if (context.ApiVersion < ZstdVersion && hasHeader && header.Codec == CompressionCodec.Zstd && !batch.KeepsOffsets)
+        var isZstd = hasHeader && header.Codec == CompressionCodec.Zstd;
+        if (isZstd && context.ApiVersion < ZstdVersion && !batch.KeepsOffsets)
         {
             return Reject(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
@@ -179,27 +203,50 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             return Reject(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
         }
 
-        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = batch.KeepsOffsets };
-        var target = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
-        var schemaCheck = _requirements.Of(target ?? leader.TopicPartition.Topic) is { } demand ? new SchemaCheck(demand, schemas) : null;
-        IRecordCheck? check = target is not null ? new ScheduleCheck(broker, leader.TopicPartition, target, schemaCheck, header, rules)
-            : settings.KeyIndex && !batch.KeepsOffsets ? KeyTopics.PlacementOf(broker, leader, next: schemaCheck)
-            : schemaCheck;
-        var validation = BatchValidator.Validate(bytes.Span, check is null ? rules : rules with { RecordCheck = check });
+        var rules = CreateBatchRules(leader, settings, header, batch.KeepsOffsets, out var schemaCheck);
+        var validation = BatchValidator.Validate(bytes.Span, rules);
         if (!validation.IsValid)
         {
-            return schemaCheck is { MayPassLater: true } && !hasAllSchemas ? Attempt.NeedsSchemas : Reject(append, validation);
+            if (schemaCheck is { MayPassLater: true } && !hasAllSchemas)
+            {
+                return Attempt.NeedsSchemas;
+            }
+
+            return Reject(append, validation);
         }
 
         var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
-        leader.Actor.Tell(
-            new ReplicaActor.Append(validation.Replacement?.Memory ?? bytes, request.Acks, completion, request.TimeoutMs, Entry: entry)
-            {
-                AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
-            },
-            ActorRefs.NoSender);
+        var storedBytes = validation.Replacement?.Memory ?? bytes;
+        var command = new ReplicaActor.Append(storedBytes, request.Acks, completion, request.TimeoutMs, Entry: transactionEntry)
+        {
+            AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
+        };
+        leader.Actor.Tell(command, ActorRefs.NoSender);
         return Attempt.Done;
+    }
+
+    /// <summary>Combines the log's rules with the topic's record checks: schedules, key placement and schemas.</summary>
+    /// <param name="schemaCheck">Null if the topic requires no schemas.</param>
+    private BatchRules CreateBatchRules(
+        Replica leader, LogSettings settings, in RecordBatchHeader header, bool keepsOffsets, out SchemaCheck? schemaCheck)
+    {
+        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = keepsOffsets };
+        var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
+        var requirement = _requirements.Of(scheduleTarget ?? leader.TopicPartition.Topic);
+        schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
+
+        IRecordCheck? recordCheck = schemaCheck;
+        if (scheduleTarget is not null)
+        {
+            recordCheck = new ScheduleCheck(broker, leader.TopicPartition, scheduleTarget, schemaCheck, header, rules);
+        }
+        else if (settings.KeyIndex && !keepsOffsets)
+        {
+            recordCheck = KeyTopics.PlacementOf(broker, leader, next: schemaCheck);
+        }
+
+        return recordCheck is null ? rules : rules with { RecordCheck = recordCheck };
     }
 
     private static Attempt Reject(in PartitionAppend append, in BatchValidation validation)

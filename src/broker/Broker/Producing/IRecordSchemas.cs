@@ -1,6 +1,6 @@
 namespace Milena.Broker.Producing;
 
-/// <summary>What a broker asks about the schemas that records name. Safe for several threads.</summary>
+/// <summary>Validates records against the schemas that they reference. Thread-safe.</summary>
 public interface IRecordSchemas
 {
     /// <summary>Checks a key or a value against the schemas in memory. Never waits.</summary>

@@ -58,8 +58,18 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
     {
         var name = topic.Name;
         var lookupError = broker.ResolveTopic(ref name, topic.TopicId);
-        var id = topic.TopicId != Guid.Empty ? topic.TopicId : broker.Image.FindTopic(name)?.Id ?? Guid.Empty;
-        var authorizationError = lookupError == ErrorCode.None ? context.Check(Operation.Write, Resource.Topic(name)) : ErrorCode.None;
+        var id = topic.TopicId;
+        if (id == Guid.Empty)
+        {
+            id = broker.Image.FindTopic(name)?.Id ?? Guid.Empty;
+        }
+
+        var authorizationError = ErrorCode.None;
+        if (lookupError == ErrorCode.None)
+        {
+            authorizationError = context.Check(Operation.Write, Resource.Topic(name));
+        }
+
         return new Topic(name, id, authorizationError, lookupError);
     }
 
@@ -86,9 +96,12 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             return (topic.LookupError, null);
         }
 
-        return TopicNames.IsInternal(topic.Name)
-            ? (ErrorCode.InvalidTopicException, $"The topic {topic.Name} is internal: only the broker writes it.")
-            : (ErrorCode.None, null);
+        if (TopicNames.IsInternal(topic.Name))
+        {
+            return (ErrorCode.InvalidTopicException, $"The topic {topic.Name} is internal: only the broker writes it.");
+        }
+
+        return (ErrorCode.None, null);
     }
 
     private async ValueTask<IResponseMessage?> RespondAsync(
@@ -110,7 +123,11 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
             var error = append.Response.ErrorCode;
             hasLeaderElsewhere |= error == ErrorCode.NotLeaderOrFollower;
-            firstError = firstError == ErrorCode.None ? error : firstError;
+            if (firstError == ErrorCode.None)
+            {
+                firstError = error;
+            }
+
             if (append.Leader is { } leader && CarriesLogStartOffset(error))
             {
                 append.Response.LogStartOffset = leader.Log.LogStartOffset;
@@ -171,17 +188,27 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             foreach (var partition in topic.PartitionResponses.Where(partition => partition.ErrorCode == ErrorCode.NotLeaderOrFollower))
             {
                 var name = topic.Name;
-                if (broker.ResolveTopic(ref name, topic.TopicId) == ErrorCode.None
-                    && broker.Image.FindTopic(name)?.Find(partition.Index) is { } registration
-                    && broker.EndPointOf(registration.Leader, context.Connection.ListenerName) is { } endPoint)
+                if (broker.ResolveTopic(ref name, topic.TopicId) == ErrorCode.None)
                 {
-                    partition.CurrentLeader = new() { LeaderId = registration.Leader, LeaderEpoch = registration.LeaderEpoch };
-                    if (response.NodeEndpoints.TrueForAll(node => node.NodeId != registration.Leader))
-                    {
-                        response.NodeEndpoints.Add(new() { NodeId = registration.Leader, Host = endPoint.Host, Port = endPoint.Port });
-                    }
+                    AddLeaderHint(context, response, name, partition);
                 }
             }
+        }
+    }
+
+    private void AddLeaderHint(
+        RequestContext context, ProduceResponse response, string topic, ProduceResponse.PartitionProduceResponse partition)
+    {
+        if (broker.Image.FindTopic(topic)?.Find(partition.Index) is not { } registration
+            || broker.EndPointOf(registration.Leader, context.Connection.ListenerName) is not { } endPoint)
+        {
+            return;
+        }
+
+        partition.CurrentLeader = new() { LeaderId = registration.Leader, LeaderEpoch = registration.LeaderEpoch };
+        if (response.NodeEndpoints.TrueForAll(node => node.NodeId != registration.Leader))
+        {
+            response.NodeEndpoints.Add(new() { NodeId = registration.Leader, Host = endPoint.Host, Port = endPoint.Port });
         }
     }
 

@@ -11,8 +11,8 @@ namespace Milena.Broker.Producing;
 /// <summary>Appends a batch at the offsets that it had in another log, so that keys keep their versions. The API is Milena's own.</summary>
 /// <remarks>
 /// The batch must begin at the log end offset, and is then stored and replicated like a produced one: its producer id makes a retry harmless.
-/// A topic that takes only conditional appends takes it too, and the log start offset can move. So the client needs AlterConfigs besides Write,
-/// with which it could turn that setting off, and have records deleted.
+/// A restore bypasses the restriction to conditional appends, and can move the log start offset. So the client needs
+/// AlterConfigs besides Write: with that permission it could lift the restriction and have records deleted anyway.
 /// </remarks>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
 public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? schemas = null) : ApiHandler<RestoreRecordsRequest>(
@@ -35,7 +35,12 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         }
 
         var topic = leader.TopicPartition.Topic;
-        var error = TopicNames.IsInternal(topic) ? ErrorCode.InvalidTopicException : context.Check(Operation.Write, Resource.Topic(topic));
+        if (TopicNames.IsInternal(topic))
+        {
+            return (ErrorCode.InvalidTopicException, null);
+        }
+
+        var error = context.Check(Operation.Write, Resource.Topic(topic));
         if (error != ErrorCode.None)
         {
             return (error, null);
@@ -51,7 +56,12 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             error = await _deletions.MoveStartAsync(leader, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
         }
 
-        return error != ErrorCode.None || request.Records.IsEmpty ? (error, null) : await AppendAsync(context, request, leader);
+        if (error != ErrorCode.None || request.Records.IsEmpty)
+        {
+            return (error, null);
+        }
+
+        return await AppendAsync(context, request, leader);
     }
 
     private async Task<(ErrorCode Error, string? Message)> AppendAsync(RequestContext context, RestoreRecordsRequest request, Replica leader)
@@ -67,11 +77,27 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         var data = new ProduceRequest.PartitionProduceData { Index = request.PartitionIndex, Records = new Records(records) };
         var append = new PartitionAppend(new());
         _appender.Append(new ProducedBatch(context, produce, request.TopicId, data) { KeepsOffsets = true }, ref append);
-        append = append.Queued is { } queued ? await queued : append;
-        var outcome = append.Outcome is { } pending ? await pending : AppendOutcome.Failed(append.Response.ErrorCode, append.Response.ErrorMessage);
+        if (append.Queued is { } queued)
+        {
+            append = await queued;
+        }
+
+        AppendOutcome outcome;
+        if (append.Outcome is { } pending)
+        {
+            outcome = await pending;
+        }
+        else
+        {
+            outcome = AppendOutcome.Failed(append.Response.ErrorCode, append.Response.ErrorMessage);
+        }
+
         broker.Replicas.Traffic.Produced(leader.TopicPartition.Topic, outcome.Error == ErrorCode.None, append.RecordCount, append.Bytes);
-        return outcome.Error == ErrorCode.None && outcome.BaseOffset != header.BaseOffset
-            ? (ErrorCode.OffsetOutOfRange, $"The batch has the producer id and sequence of the one at offset {outcome.BaseOffset}.")
-            : (outcome.Error, outcome.Message);
+        if (outcome.Error == ErrorCode.None && outcome.BaseOffset != header.BaseOffset)
+        {
+            return (ErrorCode.OffsetOutOfRange, $"The batch has the producer id and sequence of the one at offset {outcome.BaseOffset}.");
+        }
+
+        return (outcome.Error, outcome.Message);
     }
 }

@@ -54,13 +54,13 @@ internal sealed class ScheduleCheck : IRecordCheck
 
     public string? FindProblem(in RecordView record)
     {
-        if (FindKeyProblem(record) is { } wrongKey)
+        if (FindKeyProblem(record) is { } keyProblem)
         {
-            return wrongKey;
+            return keyProblem;
         }
 
         var delivered = record;
-        var times = 0;
+        var timeHeaderCount = 0;
         var dueMs = 0L;
         var headers = record.Headers;
         while (headers.TryRead(out var name, out var hasValue, out var value))
@@ -71,22 +71,27 @@ internal sealed class ScheduleCheck : IRecordCheck
             }
             else if (name.SequenceEqual(AtHeader) || name.SequenceEqual(AfterHeader))
             {
-                times++;
-                if (ReadDue(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } wrongTime)
+                timeHeaderCount++;
+                if (ReadDue(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } timeProblem)
                 {
-                    return wrongTime;
+                    return timeProblem;
                 }
             }
         }
 
         if (!record.HasValue)
         {
-            return times == 0 ? null : "A record without a value cancels its schedule at once, and cannot have a delivery time.";
+            if (timeHeaderCount > 0)
+            {
+                return "A record without a value cancels its schedule at once, and cannot have a delivery time.";
+            }
+
+            return null;
         }
 
-        if (times != 1)
+        if (timeHeaderCount != 1)
         {
-            return $"A schedule needs one header {Schedules.AtHeader} or {Schedules.AfterHeader}, and this record has {times}.";
+            return $"A schedule needs one header {Schedules.AtHeader} or {Schedules.AfterHeader}, and this record has {timeHeaderCount}.";
         }
 
         if (Schedules.IsTooFar(dueMs, _nowMs))
@@ -101,14 +106,19 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each delivery itself.
-        if (!_isPaused)
-        {
-            return FindDeliveryProblem(delivered);
-        }
+        return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered);
+    }
 
+    private string? FindSizeProblem(in RecordView record)
+    {
         var bytes = (long)record.Value.Length + record.RawHeaders.Length;
         var limit = Math.Max(_maxBytes, _targetMaxBytes);
-        return bytes > limit ? $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({limit}) of both topics." : null;
+        if (bytes > limit)
+        {
+            return $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({limit}) of both topics.";
+        }
+
+        return null;
     }
 
     private string? FindKeyProblem(in RecordView record)
@@ -127,21 +137,31 @@ internal sealed class ScheduleCheck : IRecordCheck
         return KeyPlacement.CheckPartition(record.Key, _partition, _partitions, "schedule topic");
     }
 
-    private string? ReadDue(bool isAt, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)
+    private string? ReadDue(bool isAbsolute, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)
     {
-        if (isAt)
+        if (isAbsolute)
         {
-            return Schedules.TryParseAt(text, out dueMs)
-                ? null
-                : $"{Schedules.AtHeader} must be text: milliseconds since 1970 (not seconds, so at least {Schedules.MinEpochMs}), "
-                    + $"or a time with its offset, such as {DateTimeOffset.FromUnixTimeMilliseconds(_nowMs):s}Z.";
+            if (Schedules.TryParseAt(text, out dueMs))
+            {
+                return null;
+            }
+
+            return $"{Schedules.AtHeader} must be text: milliseconds since 1970 (not seconds, so at least {Schedules.MinEpochMs}), "
+                + $"or a time with its offset, such as {DateTimeOffset.FromUnixTimeMilliseconds(_nowMs):s}Z.";
         }
 
-        var timestampMs = _baseTimestampMs + timestampDelta ?? _nowMs;
-        return !Schedules.TryParseAfter(text, timestampMs, out dueMs)
-            ? $"{Schedules.AfterHeader} must be text: a whole number with the unit ms, s, m, h or d, such as 30s."
-            : timestampMs < 0 ? $"{Schedules.AfterHeader} counts from the record's timestamp, and this record has none."
-            : null;
+        var timestampMs = _baseTimestampMs is { } baseTimestampMs ? baseTimestampMs + timestampDelta : _nowMs;
+        if (!Schedules.TryParseAfter(text, timestampMs, out dueMs))
+        {
+            return $"{Schedules.AfterHeader} must be text: a whole number with the unit ms, s, m, h or d, such as 30s.";
+        }
+
+        if (timestampMs < 0)
+        {
+            return $"{Schedules.AfterHeader} counts from the record's timestamp, and this record has none.";
+        }
+
+        return null;
     }
 
     private string? FindDeliveryProblem(in RecordView delivered)
@@ -162,8 +182,11 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length + delivered.RawHeaders.Length;
-        return bytes > _targetMaxBytes
-            ? $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({_targetMaxBytes}) of the target topic {_target}."
-            : _targetSchemas?.FindProblem(delivered);
+        if (bytes > _targetMaxBytes)
+        {
+            return $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({_targetMaxBytes}) of the target topic {_target}.";
+        }
+
+        return _targetSchemas?.FindProblem(delivered);
     }
 }

@@ -22,30 +22,46 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         if (!ReferenceEquals(snapshot.Configs, configs))
         {
             // Images share the same settings object until a setting changes. A race is harmless: both threads compute the same snapshot.
-            _snapshot = snapshot = new Snapshot(configs, Read(configs));
+            snapshot = new Snapshot(configs, Read(configs));
+            _snapshot = snapshot;
         }
 
         return snapshot.ByTopic.Count == 0 ? null : snapshot.ByTopic.GetValueOrDefault(topic);
     }
 
     private static FrozenDictionary<string, TopicRequirement> Read(
-        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> configs) => configs
-        .Where(config => config.Key.Type == ConfigResourceType.Topic)
-        .Select(config => KeyValuePair.Create(config.Key.Name, new TopicRequirement(
-            RequirementOf(config.Key.Name, config.Value, ofKeys: true, "confluent.key.schema.validation", "confluent.key.subject.name.strategy"),
-            RequirementOf(
-                config.Key.Name, config.Value, ofKeys: false, "confluent.value.schema.validation", "confluent.value.subject.name.strategy"))))
-        .Where(topic => topic.Value is not { Keys: null, Values: null })
-        .ToFrozenDictionary();
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> configs)
+    {
+        var requirements = new Dictionary<string, TopicRequirement>();
+        foreach (var (resource, settings) in configs.Where(config => config.Key.Type == ConfigResourceType.Topic))
+        {
+            var topic = resource.Name;
+            var keys = RequirementOf(
+                topic, settings, ofKeys: true, "confluent.key.schema.validation", "confluent.key.subject.name.strategy");
+            var values = RequirementOf(
+                topic, settings, ofKeys: false, "confluent.value.schema.validation", "confluent.value.subject.name.strategy");
+            if (keys is not null || values is not null)
+            {
+                requirements[topic] = new TopicRequirement(keys, values);
+            }
+        }
+
+        return requirements.ToFrozenDictionary();
+    }
 
     private static SchemaRequirement? RequirementOf(
-        string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validation, string strategy)
+        string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validationSetting, string strategySetting)
     {
-        string Get(string name) => settings.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!;
-        return bool.Parse(Get(validation))
-            ? new SchemaRequirement(
-                topic, ofKeys, Enum.Parse<SubjectStrategy>(Get(strategy).Split('.')[^1]), ChecksData: Get("milena.schema.validation") == "full")
-            : null;
+        string GetSetting(string name) => settings.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!;
+        if (!bool.Parse(GetSetting(validationSetting)))
+        {
+            return null;
+        }
+
+        var strategyClassName = GetSetting(strategySetting).Split('.')[^1];
+        var strategy = Enum.Parse<SubjectStrategy>(strategyClassName);
+        var checksData = GetSetting("milena.schema.validation") == "full";
+        return new SchemaRequirement(topic, ofKeys, strategy, checksData);
     }
 }
 

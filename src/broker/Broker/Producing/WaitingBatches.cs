@@ -66,16 +66,16 @@ public sealed class WaitingBatches(BrokerContext broker)
             }
 
             queue.Length++;
-            var turn = RunAsync(partition, queue, queue.Last, action);
+            var turn = RunInTurnAsync(partition, queue, queue.Last, action);
             queue.Last = turn;
             return turn;
         }
     }
 
-    private async Task<T> RunAsync<T>(Key partition, Queue queue, Task before, Func<ValueTask<T>> action)
+    private async Task<T> RunInTurnAsync<T>(Key partition, Queue queue, Task previous, Func<ValueTask<T>> action)
     {
         // Always yield: the caller holds the lock, so the action must not run yet. The failure of an earlier action goes to that action's caller.
-        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         try
         {
             return await action().ConfigureAwait(false);
@@ -84,7 +84,8 @@ public sealed class WaitingBatches(BrokerContext broker)
         {
             lock (_gate)
             {
-                if (--queue.Length == 0)
+                queue.Length--;
+                if (queue.Length == 0)
                 {
                     _queues.Remove(partition);
                     _hasQueues = _queues.Count > 0;

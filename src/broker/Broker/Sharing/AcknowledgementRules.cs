@@ -7,11 +7,11 @@ internal static class AcknowledgementRules
     /// <returns>A sentence for the client; null where nothing is wrong.</returns>
     public static string? Validate(IReadOnlyList<Acknowledgement> acknowledgements, bool mayRenew)
     {
-        var next = 0L;
+        var nextOffset = 0L;
         var maxType = mayRenew ? AcknowledgeType.Renew : AcknowledgeType.Reject;
         foreach (var (first, last, types) in acknowledgements)
         {
-            if (first < next || last < first || last == long.MaxValue)
+            if (first < nextOffset || last < first || last == long.MaxValue)
             {
                 return $"The acknowledgement of offsets {first} to {last} is not in order, or repeats others.";
             }
@@ -21,15 +21,18 @@ internal static class AcknowledgementRules
                 return $"The acknowledgement of offsets {first} to {last} has {types.Count} types: one for all of them is wanted, or one for each.";
             }
 
-            var unknown = types.FirstOrDefault(type => type < 0 || type > (sbyte)maxType, (sbyte)0);
-            if (unknown != 0)
+            var invalidType = types.FirstOrDefault(type => type < 0 || type > (sbyte)maxType, (sbyte)0);
+            if (invalidType == (sbyte)AcknowledgeType.Renew)
             {
-                return unknown == (sbyte)AcknowledgeType.Renew
-                    ? "Only a request that says so may renew the locks of records."
-                    : $"There is no type of acknowledgement {unknown}.";
+                return "Only a request that says so may renew the locks of records.";
             }
 
-            next = last + 1;
+            if (invalidType != 0)
+            {
+                return $"There is no type of acknowledgement {invalidType}.";
+            }
+
+            nextOffset = last + 1;
         }
 
         return null;

@@ -22,6 +22,8 @@ internal sealed class Acquisition(
     /// <summary>There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not taken them.</summary>
     public bool HasGivenUp { get; private set; }
 
+    /// <summary>Acquires as much of the range as possible.</summary>
+    /// <param name="put">Receives the ranges that replace it, in order.</param>
     public void Take(InFlight range, Action<InFlight> put)
     {
         if (!range.IsFree(nowMs))
@@ -45,14 +47,14 @@ internal sealed class Acquisition(
 
         for (var offset = range.First; offset <= range.Last; offset++)
         {
-            var flight = range with { First = offset, Last = offset };
+            var record = range with { First = offset, Last = offset };
             if (order.MayTake(offset))
             {
-                TakeAll(flight, put);
+                TakeAll(record, put);
             }
             else
             {
-                put(flight);
+                put(record);
             }
         }
     }
@@ -93,20 +95,28 @@ internal sealed class Acquisition(
             return isStrict ? maxRecords - Count : long.MaxValue;
         }
 
+        // Records that return repeatedly are never delivered together with others.
         if (Count > 0)
         {
             return 0;
         }
 
         _isAlone = true;
-        return deliveries == limits.MaxDeliveries - 1 ? 1 : Math.Max(1, maxRecords >> (deliveries - _suspicious + 1));
+        var isLastDelivery = deliveries == limits.MaxDeliveries - 1;
+        if (isLastDelivery)
+        {
+            return 1;
+        }
+
+        var halvings = deliveries - _suspicious + 1;
+        return Math.Max(1, maxRecords >> halvings);
     }
 
     private void Add(in AcquiredRange range)
     {
-        if (Taken.Count > 0 && Taken[^1] is var last && last.Last + 1 == range.First && last.DeliveryCount == range.DeliveryCount)
+        if (Taken is [.., var previous] && previous.Last + 1 == range.First && previous.DeliveryCount == range.DeliveryCount)
         {
-            Taken[^1] = last with { Last = range.Last };
+            Taken[^1] = previous with { Last = range.Last };
         }
         else
         {

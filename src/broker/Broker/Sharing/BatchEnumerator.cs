@@ -42,17 +42,20 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
         {
             var chunkStart = 0;
             var chunkLength = 0;
-            for (var position = 0; ;)
+            var position = 0;
+            while (true)
             {
                 if (position + RecordBatchHeader.Size > chunkStart + chunkLength)
                 {
-                    (chunkStart, chunkLength) = (position, slice.Read(position, chunk.AsSpan(0, ChunkBytes)));
+                    chunkLength = slice.Read(position, chunk.AsSpan(0, ChunkBytes));
+                    chunkStart = position;
                 }
 
-                // The last batch may be cut.
-                if (RecordBatchHeader.TryRead(
-                    chunk.AsSpan(position - chunkStart, Math.Max(0, chunkStart + chunkLength - position)), out var header) != ErrorCode.None
-                    || header.SizeInBytes > slice.Length - position)
+                var bufferedBytes = Math.Max(0, chunkStart + chunkLength - position);
+                var error = RecordBatchHeader.TryRead(chunk.AsSpan(position - chunkStart, bufferedBytes), out var header);
+
+                // The last batch may be incomplete.
+                if (error != ErrorCode.None || header.SizeInBytes > slice.Length - position)
                 {
                     yield break;
                 }
@@ -72,7 +75,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     {
         var start = _seen.Find(batch => batch.Last >= first).Start;
         var end = _seen.FindLast(batch => batch.First <= last).End;
-        return new Records(new Stretch(slice, start, end - start));
+        return new Records(new SubSlice(slice, start, end - start));
     }
 
     private bool IsAborted(RecordBatchHeader header)
@@ -93,14 +96,22 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     }
 
     /// <summary>A part of a slice.</summary>
-    private sealed class Stretch(LogSlice slice, int start, int length) : IRecordsSource
+    private sealed class SubSlice(LogSlice slice, int start, int length) : IRecordsSource
     {
         public int Length => length;
 
         public bool IsInMemory => slice.IsInMemory;
 
-        public int Read(int position, Span<byte> destination) =>
-            position < 0 || position >= length ? 0 : slice.Read(start + position, destination[..Math.Min(destination.Length, length - position)]);
+        public int Read(int position, Span<byte> destination)
+        {
+            if (position < 0 || position >= length)
+            {
+                return 0;
+            }
+
+            var count = Math.Min(destination.Length, length - position);
+            return slice.Read(start + position, destination[..count]);
+        }
 
         public bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long fileStart)
         {

@@ -20,17 +20,17 @@ internal static class BatchRecords
         }
 
         ReadOnlySpan<byte> records = bytes[RecordBatchHeader.Size..];
-        PooledBytes? unpacked = null;
+        PooledBytes? decompressed = null;
         try
         {
             if (header.Codec != CompressionCodec.None && header.RecordCount > 0)
             {
-                if (!Compression.TryDecompress(header.Codec, records, Compression.DecompressedBound(records.Length), out unpacked, out _))
+                if (!Compression.TryDecompress(header.Codec, records, Compression.DecompressedBound(records.Length), out decompressed, out _))
                 {
                     return false;
                 }
 
-                records = unpacked!.Memory.Span;
+                records = decompressed!.Memory.Span;
             }
 
             var reader = new RecordReader(records);
@@ -43,7 +43,7 @@ internal static class BatchRecords
         }
         finally
         {
-            unpacked?.Dispose();
+            decompressed?.Dispose();
         }
     }
 }

@@ -36,7 +36,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <summary>The most bytes that are read or sent at once. For a single larger record, the topic's limit decides.</summary>
     private const int BatchBytes = 512 << 10;
 
-    /// <summary>More than the format adds to the bytes of a record's key, value and headers, and to a batch.</summary>
+    /// <summary>An upper bound for the overhead of one record and its batch, beyond key, value and headers.</summary>
     private const int FramingBytes = 128;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
@@ -68,24 +68,28 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     {
         var writtenEndOffset = letters[0].First;
         var endOffset = letters[^1].Last + 1;
-        var own = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
-        if (own.GetValueOrDefault(TopicSetting) is not { Length: > 0 } name)
+        var groupConfig = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
+        if (groupConfig.GetValueOrDefault(TopicSetting) is not { Length: > 0 } topicName)
         {
             return endOffset;
         }
 
-        var problem = Validate(name);
+        var problem = Validate(topicName);
         try
         {
-            var copies = own.GetValueOrDefault(CopySetting) == "true";
-            foreach (var batch in problem is null ? Batches(name, Read(id, source, letters, copies)) : [])
+            if (problem is null)
             {
-                if ((problem = await SendAsync(name, id.Partition, Build(batch))) is not null)
+                var copiesRecords = groupConfig.GetValueOrDefault(CopySetting) == "true";
+                foreach (var batch in Batches(topicName, Read(id, source, letters, copiesRecords)))
                 {
-                    break;
-                }
+                    problem = await SendAsync(topicName, id.Partition, Build(batch));
+                    if (problem is not null)
+                    {
+                        break;
+                    }
 
-                writtenEndOffset = batch[^1].Offset + 1;
+                    writtenEndOffset = batch[^1].Offset + 1;
+                }
             }
         }
         catch (Exception e) when (e is LogIOException or InvalidDataException)
@@ -99,26 +103,40 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             return endOffset;
         }
 
-        if (!_warned.TryGetValue(id.Group, out var last) || broker.Replicas.Time.GetElapsedTime(last) > WarningInterval)
+        if (!_warned.TryGetValue(id.Group, out var lastWarning) || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
         {
             _warned[id.Group] = broker.Replicas.Time.GetTimestamp();
-            NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, name, problem);
+            NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, topicName, problem);
         }
 
         return writtenEndOffset;
     }
 
-    private string? Validate(string name) =>
-        !name.StartsWith(Prefix, StringComparison.Ordinal) ? $"the names of dead-letter topics begin with {Prefix}"
-        : broker.Image.FindTopic(name) is null ? "there is no such topic"
-        : broker.Configs.TopicValue(broker.Image, name, AllowSetting) != "true" ? $"the topic does not allow it; set its {AllowSetting} to true"
-        : null;
+    private string? Validate(string name)
+    {
+        if (!name.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            return $"the names of dead-letter topics begin with {Prefix}";
+        }
+
+        if (broker.Image.FindTopic(name) is null)
+        {
+            return "there is no such topic";
+        }
+
+        if (broker.Configs.TopicValue(broker.Image, name, AllowSetting) != "true")
+        {
+            return $"the topic does not allow it; set its {AllowSetting} to true";
+        }
+
+        return null;
+    }
 
     /// <summary>No batch is too large for the topic unless its only record is.</summary>
     private IEnumerable<List<Letter>> Batches(string name, IEnumerable<Letter> letters)
     {
-        var allowed = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
-        var limit = Math.Min(BatchBytes, allowed);
+        var maxMessageBytes = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        var limit = Math.Min(BatchBytes, maxMessageBytes);
         var batch = new List<Letter>();
         var bytes = 0L;
         foreach (var letter in letters)
@@ -143,7 +161,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private byte[] Build(List<Letter> batch)
     {
         // A large record is alone in its batch, and may have fitted its own topic only because it was compressed.
-        using var builder = new RecordBatchBuilder { Codec = batch is [var only] ? only.Codec : CompressionCodec.None };
+        var codec = batch.Count == 1 ? batch[0].Codec : CompressionCodec.None;
+        using var builder = new RecordBatchBuilder { Codec = codec };
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var letter in batch)
         {
@@ -153,80 +172,97 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return builder.Build();
     }
 
-    private static IEnumerable<Letter> Read(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copies) =>
+    private static IEnumerable<Letter> Read(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
         from letter in letters
-        from record in Read(source, letter, copies)
+        from record in Read(source, letter, copiesRecords)
         select new Letter(record.Offset, record.Codec, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
 
     /// <summary>
     /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have neither key nor value.
     /// </summary>
     /// <exception cref="InvalidDataException">The log cannot be read at the moment.</exception>
-    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copies)
+    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copiesRecords)
     {
-        var found = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
-        for (var next = letter.First; next <= letter.Last;)
+        var records = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
+        var nextOffset = letter.First;
+        while (nextOffset <= letter.Last)
         {
             var log = source.Log;
-            var from = next;
+            var readOffset = nextOffset;
             // Read up to the log end, because a read that ends inside a batch returns nothing of that batch.
-            using var slice = log.Read(from, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
+            using var slice = log.Read(readOffset, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
             if (info.Error != ErrorCode.None)
             {
                 // A replica that has moved to another directory has the same records in another log.
-                if (source.Log == log && from >= log.LogStartOffset)
+                if (source.Log == log && readOffset >= log.LogStartOffset)
                 {
-                    throw new InvalidDataException($"the record at offset {from} cannot be read ({info.Error})");
+                    throw new InvalidDataException($"the record at offset {readOffset} cannot be read ({info.Error})");
                 }
 
-                next = Math.Max(from, log.LogStartOffset);
+                nextOffset = Math.Max(readOffset, log.LogStartOffset);
                 continue;
             }
 
-            foreach (var (header, position) in slice is null
-                ? []
-                : BatchEnumerator.HeadersOf(slice).TakeWhile(header => header.Header.BaseOffset <= letter.Last))
+            if (slice is null)
             {
-                next = Math.Max(next, header.BaseOffset);
-                var isWhole = BatchRecords.TryVisit(slice!, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
-                {
-                    if (offset >= next && offset <= letter.Last)
-                    {
-                        var key = copies && record.HasKey ? record.Key.ToArray() : null;
-                        found.Add((offset, header.Codec, key, copies && record.HasValue ? record.Value.ToArray() : null));
-                        next = offset + 1;
-                    }
-                });
-                for (; !isWhole && next <= Math.Min(header.LastOffset, letter.Last); next++)
-                {
-                    found.Add((next, CompressionCodec.None, null, null));
-                }
-
-                next = header.NextOffset;
+                break;
             }
 
-            if (next == from)
+            var batches = BatchEnumerator.HeadersOf(slice).TakeWhile(batch => batch.Header.BaseOffset <= letter.Last);
+            foreach (var (header, position) in batches)
+            {
+                nextOffset = Math.Max(nextOffset, header.BaseOffset);
+                if (!BatchRecords.TryVisit(slice, position, header, AddRecord))
+                {
+                    AddDamagedRecords(Math.Min(header.LastOffset, letter.Last));
+                }
+
+                nextOffset = header.NextOffset;
+            }
+
+            if (nextOffset == readOffset)
             {
                 break;
             }
         }
 
-        return found;
+        return records;
+
+        void AddRecord(in RecordBatchHeader header, in RecordView record, long offset)
+        {
+            if (offset < nextOffset || offset > letter.Last)
+            {
+                return;
+            }
+
+            var key = copiesRecords && record.HasKey ? record.Key.ToArray() : null;
+            var value = copiesRecords && record.HasValue ? record.Value.ToArray() : null;
+            records.Add((offset, header.Codec, key, value));
+            nextOffset = offset + 1;
+        }
+
+        void AddDamagedRecords(long lastOffset)
+        {
+            for (var offset = nextOffset; offset <= lastOffset; offset++)
+            {
+                records.Add((offset, CompressionCodec.None, null, null));
+            }
+        }
     }
 
     private static List<KeyValuePair<string, byte[]?>> HeadersOf(SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
     {
         return
         [
-            Header("topic", source.Topic),
-            Header("partition", source.Partition.ToString(CultureInfo.InvariantCulture)),
-            Header("offset", offset.ToString(CultureInfo.InvariantCulture)),
-            Header("group", id.Group),
-            Header("delivery.count", letter.Deliveries.ToString(CultureInfo.InvariantCulture)),
-            Header("message", letter.IsRejected ? "Offset rejected by client." : "The record was delivered as often as the group allows."),
+            CreateHeader("topic", source.Topic),
+            CreateHeader("partition", source.Partition.ToString(CultureInfo.InvariantCulture)),
+            CreateHeader("offset", offset.ToString(CultureInfo.InvariantCulture)),
+            CreateHeader("group", id.Group),
+            CreateHeader("delivery.count", letter.Deliveries.ToString(CultureInfo.InvariantCulture)),
+            CreateHeader("message", letter.IsRejected ? "Offset rejected by client." : "The record was delivered as often as the group allows."),
         ];
 
-        static KeyValuePair<string, byte[]?> Header(string name, string value) => new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
+        static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
     }
 
     /// <returns>Null when the batch is written.</returns>
@@ -235,39 +271,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var started = broker.Replicas.Time.GetTimestamp();
         while (true)
         {
-            var problem = "the partition has no leader";
-            if (broker.Image.FindTopic(name) is { } topic && sourcePartition % topic.Partitions.Length is var index
-                && topic.Find(index) is { Leader: >= 0 } registration)
-            {
-                var request = new ProduceRequest
-                {
-                    Acks = AllInSync,
-                    TimeoutMs = (int)Timeout.TotalMilliseconds,
-                    TopicData = [new() { Name = name, TopicId = topic.Id, PartitionData = [new() { Index = index, Records = new Records(batch) }] }],
-                };
-                try
-                {
-                    var response = await others.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
-                    var result = response.Responses[0].PartitionResponses[0];
-                    if (result.ErrorCode == ErrorCode.None)
-                    {
-                        return null;
-                    }
-
-                    problem = result.ErrorMessage ?? result.ErrorCode.ToString();
-                    if (result.ErrorCode is not (ErrorCode.NotLeaderOrFollower or ErrorCode.NotEnoughReplicas
-                        or ErrorCode.NotEnoughReplicasAfterAppend or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId))
-                    {
-                        return problem;
-                    }
-                }
-                catch (Exception e) when (BrokerRequests.IsNoResponse(e))
-                {
-                    problem = e.Message;
-                }
-            }
-
-            if (broker.Replicas.Time.GetElapsedTime(started) > WaitTimeout)
+            var (problem, isRetriable) = await ProduceOnceAsync(name, sourcePartition, batch);
+            if (!isRetriable || broker.Replicas.Time.GetElapsedTime(started) > WaitTimeout)
             {
                 return problem;
             }
@@ -275,6 +280,48 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             await Task.Delay(Pause, broker.Replicas.Time);
         }
     }
+
+    private async Task<(string? Problem, bool IsRetriable)> ProduceOnceAsync(string name, int sourcePartition, byte[] batch)
+    {
+        const string NoLeader = "the partition has no leader";
+        if (broker.Image.FindTopic(name) is not { } topic)
+        {
+            return (NoLeader, IsRetriable: true);
+        }
+
+        var index = sourcePartition % topic.Partitions.Length;
+        if (topic.Find(index) is not { Leader: >= 0 } registration)
+        {
+            return (NoLeader, IsRetriable: true);
+        }
+
+        var partitionData = new ProduceRequest.PartitionProduceData { Index = index, Records = new Records(batch) };
+        var request = new ProduceRequest
+        {
+            Acks = AllInSync,
+            TimeoutMs = (int)Timeout.TotalMilliseconds,
+            TopicData = [new() { Name = name, TopicId = topic.Id, PartitionData = [partitionData] }],
+        };
+        try
+        {
+            var response = await others.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
+            var result = response.Responses[0].PartitionResponses[0];
+            if (result.ErrorCode == ErrorCode.None)
+            {
+                return (Problem: null, IsRetriable: false);
+            }
+
+            return (result.ErrorMessage ?? result.ErrorCode.ToString(), IsRetriableError(result.ErrorCode));
+        }
+        catch (Exception e) when (BrokerRequests.IsNoResponse(e))
+        {
+            return (e.Message, IsRetriable: true);
+        }
+    }
+
+    private static bool IsRetriableError(ErrorCode error) =>
+        error is ErrorCode.NotLeaderOrFollower or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend
+            or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -36,11 +36,18 @@ public readonly record struct InFlight(long First, long Last, DeliveryState Stat
 
     /// <summary>Whether the next range starts right after this one and has the same state, so that both can be merged.</summary>
     public bool Continues(in InFlight next) =>
-        Last + 1 == next.First && State == next.State && Deliveries == next.Deliveries && UntilMs == next.UntilMs && IsUnwritten == next.IsUnwritten
-            && Member == next.Member;
+        Last + 1 == next.First
+        && State == next.State
+        && Deliveries == next.Deliveries
+        && UntilMs == next.UntilMs
+        && IsUnwritten == next.IsUnwritten
+        && Member == next.Member;
 }
 
-/// <summary>The records in flight, in order and without a gap. Neighbours of the same state are one entry: a change costs what it touches.</summary>
+/// <summary>
+/// The records in flight, in order and without a gap. Neighbours of the same state are one entry, so the cost of a
+/// change depends on the entries that it touches.
+/// </summary>
 internal sealed class InFlightList
 {
     private readonly List<InFlight> _ranges = [];
@@ -66,7 +73,8 @@ internal sealed class InFlightList
     /// <returns>The entry that holds an offset, or the next one behind it; <see cref="Count"/> where there is none.</returns>
     public int IndexOf(long offset)
     {
-        int low = 0, high = _ranges.Count;
+        var low = 0;
+        var high = _ranges.Count;
         while (low < high)
         {
             var middle = (low + high) / 2;
@@ -93,7 +101,8 @@ internal sealed class InFlightList
         if (begin > 0)
         {
             // Include the neighbours, because they may merge with the new entries.
-            _changed.Add(_ranges[--begin]);
+            begin--;
+            _changed.Add(_ranges[begin]);
         }
 
         for (; end < _ranges.Count && _ranges[end].First <= last; end++)
@@ -113,7 +122,8 @@ internal sealed class InFlightList
 
         if (end < _ranges.Count)
         {
-            Put(_ranges[end++]);
+            Put(_ranges[end]);
+            end++;
         }
 
         Replace(begin, end);
@@ -158,19 +168,19 @@ internal sealed class InFlightList
 
     private void Replace(int begin, int end)
     {
-        var kept = Math.Min(end - begin, _changed.Count);
-        for (var index = 0; index < kept; index++)
+        var overwriteCount = Math.Min(end - begin, _changed.Count);
+        for (var index = 0; index < overwriteCount; index++)
         {
             _ranges[begin + index] = _changed[index];
         }
 
-        if (kept < _changed.Count)
+        if (overwriteCount < _changed.Count)
         {
-            _ranges.InsertRange(begin + kept, _changed.Skip(kept));
+            _ranges.InsertRange(begin + overwriteCount, _changed.Skip(overwriteCount));
         }
         else
         {
-            _ranges.RemoveRange(begin + kept, end - begin - kept);
+            _ranges.RemoveRange(begin + overwriteCount, end - begin - overwriteCount);
         }
     }
 }

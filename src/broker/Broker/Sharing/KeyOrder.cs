@@ -13,14 +13,20 @@ internal sealed class KeyOrder
     /// <param name="flight">The records in flight. Acquired and waiting records hold back later records of their keys.</param>
     public void Begin(IEnumerable<InFlight> flight, long startOffset, long from, long nowMs)
     {
-        foreach (var done in _keys.Keys.Where(offset => offset < startOffset).ToList())
+        foreach (var completedOffset in _keys.Keys.Where(offset => offset < startOffset).ToList())
         {
-            _keys.Remove(done);
+            _keys.Remove(completedOffset);
         }
 
         _busy.Clear();
-        foreach (var range in flight.Where(range => !range.IsDone && (range.First < from || !range.IsFree(nowMs))))
+        foreach (var range in flight.Where(range => !range.IsDone))
         {
+            var canBeAcquiredNow = range.First >= from && range.IsFree(nowMs);
+            if (canBeAcquiredNow)
+            {
+                continue;
+            }
+
             for (var offset = range.First; offset <= range.Last; offset++)
             {
                 if (_keys.TryGetValue(offset, out var key))
@@ -40,5 +46,13 @@ internal sealed class KeyOrder
     /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later records of its key, whatever the
     /// result.
     /// </summary>
-    public bool MayTake(long offset) => !_keys.TryGetValue(offset, out var key) || _busy.Add(key);
+    public bool MayTake(long offset)
+    {
+        if (!_keys.TryGetValue(offset, out var key))
+        {
+            return true;
+        }
+
+        return _busy.Add(key);
+    }
 }

@@ -12,9 +12,9 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareAcknowledgeRequest request)
     {
-        if (requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } wrong)
+        if (requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } rejection)
         {
-            return new ShareAcknowledgeResponse { ErrorCode = wrong.Error, ErrorMessage = wrong.Message };
+            return new ShareAcknowledgeResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message };
         }
 
         var group = request.GroupId!;
@@ -27,33 +27,10 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
         }
 
         var response = new ShareAcknowledgeResponse { AcquisitionLockTimeoutMs = requests.LockMsOf(group) };
-        var pending = request.Topics.SelectMany(topic => topic.Partitions.Select(partition =>
+        foreach (var (id, pendingOutcome) in StartAcknowledgements(context, request, group, member))
         {
-            var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
-            var responses = partition.AcknowledgementBatches.ConvertAll(
-                batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
-            return (Id: id, Outcome: requests.AcknowledgeAsync(context, id, member, responses, request.IsRenewAck));
-        })).ToList();
-        foreach (var (id, taken) in pending)
-        {
-            var outcome = await taken;
-            if (response.Responses.Find(topic => topic.TopicId == id.TopicId) is not { } topic)
-            {
-                response.Responses.Add(topic = new() { TopicId = id.TopicId });
-            }
-
-            var (leader, epoch, address) = requests.LeaderOf(context, id, outcome.Error);
-            topic.Partitions.Add(new()
-            {
-                PartitionIndex = id.Partition,
-                ErrorCode = outcome.Error,
-                ErrorMessage = outcome.Message,
-                CurrentLeader = new() { LeaderId = leader, LeaderEpoch = epoch },
-            });
-            if (address is not null && !response.NodeEndpoints.Exists(node => node.NodeId == address.Id))
-            {
-                response.NodeEndpoints.Add(new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
-            }
+            var outcome = await pendingOutcome;
+            AddPartitionResult(context, response, id, outcome);
         }
 
         if (isLast)
@@ -68,4 +45,46 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
 
     protected override IResponseMessage Reject(ShareAcknowledgeRequest request, short version, ErrorCode error) =>
         new ShareAcknowledgeResponse { ErrorCode = error };
+
+    private List<(SharePartitionId Id, Task<ShareRequests.Outcome> Outcome)> StartAcknowledgements(
+        RequestContext context, ShareAcknowledgeRequest request, string group, string member)
+    {
+        var pending = new List<(SharePartitionId, Task<ShareRequests.Outcome>)>();
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
+                var acknowledgements = partition.AcknowledgementBatches.ConvertAll(
+                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
+                pending.Add((id, requests.AcknowledgeAsync(context, id, member, acknowledgements, request.IsRenewAck)));
+            }
+        }
+
+        return pending;
+    }
+
+    private void AddPartitionResult(
+        RequestContext context, ShareAcknowledgeResponse response, SharePartitionId id, ShareRequests.Outcome outcome)
+    {
+        var topicResponse = response.Responses.Find(topic => topic.TopicId == id.TopicId);
+        if (topicResponse is null)
+        {
+            topicResponse = new() { TopicId = id.TopicId };
+            response.Responses.Add(topicResponse);
+        }
+
+        var (leader, epoch, address) = requests.LeaderOf(context, id, outcome.Error);
+        topicResponse.Partitions.Add(new()
+        {
+            PartitionIndex = id.Partition,
+            ErrorCode = outcome.Error,
+            ErrorMessage = outcome.Message,
+            CurrentLeader = new() { LeaderId = leader, LeaderEpoch = epoch },
+        });
+        if (address is not null && !response.NodeEndpoints.Exists(node => node.NodeId == address.Id))
+        {
+            response.NodeEndpoints.Add(new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
+        }
+    }
 }

@@ -19,45 +19,38 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareFetchRequest request)
     {
-        if ((requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } wrong ? wrong : Check(request))
-            is { Error: not ErrorCode.None } rejection)
+        var rejection = ValidateRequest(request);
+        if (rejection.Error != ErrorCode.None)
         {
             return new ShareFetchResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message };
         }
 
         var group = request.GroupId!;
         var member = request.MemberId!;
-        var named = request.Topics
+        var requested = request.Topics
             .SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex)))
             .ToList();
         var forgotten = request.ForgottenTopicsData.SelectMany(
             topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition)));
-        if (sessions.Continue(
-            group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, named, forgotten, out var session, out var isLast)
-            is var error and not ErrorCode.None)
+        var error = sessions.Continue(
+            group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, requested, forgotten, out var session, out var isLast);
+        if (error != ErrorCode.None)
         {
             return new ShareFetchResponse { ErrorCode = error };
         }
 
         var response = new ShareFetchResponseBuilder(context, requests, requests.LockMsOf(group));
-        var acknowledged = request.Topics.SelectMany(
-            topic => topic.Partitions.Where(partition => partition.AcknowledgementBatches.Count > 0).Select(partition =>
-            {
-                var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
-                var responses = partition.AcknowledgementBatches.ConvertAll(
-                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
-                return (Id: id, Outcome: requests.AcknowledgeAsync(context, id, member, responses, request.IsRenewAck));
-            })).ToList();
+        var pendingAcks = StartAcknowledgements(context, request, group, member);
         if (!isLast && !request.IsRenewAck)
         {
             // If the request has acknowledgements, the wait for records ends when their results are ready.
-            await FetchAsync(
-                context, request, session!, response, acknowledged.Count > 0 ? Task.WhenAll(acknowledged.Select(entry => entry.Outcome)) : null);
+            var allAcknowledged = pendingAcks.Count > 0 ? Task.WhenAll(pendingAcks.Select(ack => ack.Outcome)) : null;
+            await FetchAsync(context, request, session!, response, allAcknowledged);
         }
 
-        foreach (var (id, taken) in acknowledged)
+        foreach (var (id, outcome) in pendingAcks)
         {
-            response.Acknowledged(id, await taken);
+            response.Acknowledged(id, await outcome);
         }
 
         if (isLast)
@@ -73,56 +66,98 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     protected override IResponseMessage Reject(ShareFetchRequest request, short version, ErrorCode error) =>
         new ShareFetchResponse { ErrorCode = error };
 
-    private static ShareRequests.Outcome Check(ShareFetchRequest request) =>
-        request.ShareSessionEpoch == 0
-            && request.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0))
-            ? new ShareRequests.Outcome(
+    private ShareRequests.Outcome ValidateRequest(ShareFetchRequest request)
+    {
+        var outcome = requests.Check(request.GroupId, request.MemberId);
+        if (outcome.Error != ErrorCode.None)
+        {
+            return outcome;
+        }
+
+        if (request.ShareSessionEpoch == 0 && HasAcknowledgements(request))
+        {
+            return new(
                 ErrorCode.InvalidRequest,
-                "The first request of a share session acknowledges nothing: what the consumer had before is no longer its own.")
-        : request is { IsRenewAck: false, ShareSessionEpoch: >= 0, MaxRecords: <= 0 }
-            ? new ShareRequests.Outcome(ErrorCode.InvalidRequest, $"A consumer cannot be given {request.MaxRecords} records.")
-        : ErrorCode.None;
+                "The first request of a share session acknowledges nothing: what the consumer had before is no longer its own.");
+        }
+
+        var wantsRecords = !request.IsRenewAck && request.ShareSessionEpoch >= 0;
+        if (wantsRecords && request.MaxRecords <= 0)
+        {
+            return new(ErrorCode.InvalidRequest, $"A consumer cannot be given {request.MaxRecords} records.");
+        }
+
+        return ErrorCode.None;
+    }
+
+    private static bool HasAcknowledgements(ShareFetchRequest request) =>
+        request.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
+
+    private List<(SharePartitionId Id, Task<ShareRequests.Outcome> Outcome)> StartAcknowledgements(
+        RequestContext context, ShareFetchRequest request, string group, string member)
+    {
+        var pending = new List<(SharePartitionId, Task<ShareRequests.Outcome>)>();
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions.Where(partition => partition.AcknowledgementBatches.Count > 0))
+            {
+                var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
+                var acknowledgements = partition.AcknowledgementBatches.ConvertAll(
+                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
+                pending.Add((id, requests.AcknowledgeAsync(context, id, member, acknowledgements, request.IsRenewAck)));
+            }
+        }
+
+        return pending;
+    }
 
     /// <param name="acknowledged">Ends the wait for records; null where the request has no acknowledgements.</param>
     private async Task FetchAsync(
         RequestContext context, ShareFetchRequest request, ShareSession session, ShareFetchResponseBuilder response, Task? acknowledged)
     {
         var started = broker.Time.GetTimestamp();
-        var client = context.Connection;
-        var hurries = client.WakeCount;
-        var order = sessions.RotatePartitions(session);
-        if (Take(context, request, session, order, response) || request.MaxWaitMs <= 0)
+        var connection = context.Connection;
+        var initialWakeCount = connection.WakeCount;
+        var partitionIds = sessions.RotatePartitions(session);
+        var mustRespond = Take(context, request, session, partitionIds, response);
+        if (mustRespond || request.MaxWaitMs <= 0)
         {
             return;
         }
 
-        var news = new FetchWait();
-        using var hurry = client.OnWake(news.Wake);
+        var changed = new FetchWait();
+        using var wakeSubscription = connection.OnWake(changed.Wake);
         var watched = new List<SharedPartition>();
         try
         {
             while (true)
             {
-                news.Rearm();
-                var hasFailed = Watch(context, order, watched, news, response);
-                var left = TimeSpan.FromMilliseconds(request.MaxWaitMs) - broker.Time.GetElapsedTime(started);
-                if (Take(context, request, session, order, response) || hasFailed || left <= TimeSpan.Zero || client.WakeCount != hurries
-                    || client.Closed.IsCancellationRequested || acknowledged is { IsCompleted: true })
+                changed.Rearm();
+                var hasFailed = Watch(context, partitionIds, watched, changed, response);
+                var remaining = TimeSpan.FromMilliseconds(request.MaxWaitMs) - broker.Time.GetElapsedTime(started);
+                mustRespond = Take(context, request, session, partitionIds, response);
+                if (mustRespond || hasFailed || remaining <= TimeSpan.Zero)
                 {
                     return;
                 }
 
-                var woken = acknowledged is null ? news.Woken : Task.WhenAny(news.Woken, acknowledged);
+                var blocksLaterRequest = connection.WakeCount != initialWakeCount;
+                if (blocksLaterRequest || connection.Closed.IsCancellationRequested || acknowledged is { IsCompleted: true })
+                {
+                    return;
+                }
+
+                var woken = acknowledged is null ? changed.Woken : Task.WhenAny(changed.Woken, acknowledged);
                 // The loop checks once more, whatever ended the wait.
-                await woken.WaitAsync(left, broker.Time, client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await woken.WaitAsync(remaining, broker.Time, connection.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         finally
         {
             foreach (var partition in watched)
             {
-                partition.Waiters.Remove(news);
-                partition.Replica.Waiters.Remove(news);
+                partition.Waiters.Remove(changed);
+                partition.Replica.Waiters.Remove(changed);
             }
         }
     }
@@ -133,23 +168,23 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     /// </summary>
     /// <returns>True if a partition is not served, which the consumer must learn.</returns>
     private bool Watch(
-        RequestContext context, IReadOnlyList<SharePartitionId> order, List<SharedPartition> watched, FetchWait news,
+        RequestContext context, IReadOnlyList<SharePartitionId> partitionIds, List<SharedPartition> watched, FetchWait changed,
         ShareFetchResponseBuilder response)
     {
         var hasFailed = false;
-        foreach (var id in order)
+        foreach (var id in partitionIds)
         {
-            var found = requests.Find(context, id, out var partition);
-            if (found.Error != ErrorCode.None)
+            var lookup = requests.Find(context, id, out var partition);
+            if (lookup.Error != ErrorCode.None)
             {
-                response.Failed(id, found);
+                response.Failed(id, lookup);
                 hasFailed = true;
             }
             else if (!watched.Contains(partition!))
             {
                 watched.Add(partition!);
-                partition!.Waiters.Add(news);
-                partition.Replica.Waiters.Add(news);
+                partition!.Waiters.Add(changed);
+                partition.Replica.Waiters.Add(changed);
             }
         }
 
@@ -158,64 +193,66 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     /// <returns>Whether the consumer is to be served now.</returns>
     private bool Take(
-        RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> order,
+        RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> partitionIds,
         ShareFetchResponseBuilder response)
     {
-        var records = (long)Math.Min(request.MaxRecords, MaxRecords);
-        var bytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
+        var remainingRecords = (long)Math.Min(request.MaxRecords, MaxRecords);
+        var remainingBytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var allowance = broker.FindFetchAllowance(context);
-        bytes = Math.Min(bytes, allowance ?? bytes);
+        remainingBytes = Math.Min(remainingBytes, allowance ?? remainingBytes);
         // A consumer that has used up its quota acquires nothing, and learns its throttle time at once.
-        var isDone = allowance == 0;
+        var mustRespond = allowance == 0;
         var atLeastOneBatch = true;
-        foreach (var id in order)
+        foreach (var id in partitionIds)
         {
-            var found = requests.Find(context, id, out var partition);
-            if (found.Error != ErrorCode.None)
+            var lookup = requests.Find(context, id, out var partition);
+            if (lookup.Error != ErrorCode.None)
             {
-                response.Failed(id, found);
-                isDone = true;
+                response.Failed(id, lookup);
+                mustRespond = true;
                 continue;
             }
 
-            if (records <= 0 || bytes <= 0)
+            if (remainingRecords <= 0 || remainingBytes <= 0)
             {
                 break;
             }
 
             try
             {
-                if (partition!.Acquire(session.Member, (int)records, bytes, atLeastOneBatch, request.ShareAcquireMode == StrictMode) is { } read)
+                var isStrict = request.ShareAcquireMode == StrictMode;
+                var acquired = partition!.Acquire(session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
+                if (acquired is { } read)
                 {
                     response.Acquired(id, read);
-                    records -= read.Count;
-                    bytes -= read.Records.Length;
+                    remainingRecords -= read.Count;
+                    remainingBytes -= read.Records.Length;
                     atLeastOneBatch = false;
-                    isDone = true;
+                    mustRespond = true;
                 }
                 else if (partition.FindBlockingDamage() is { } damage)
                 {
                     var message = $"The offsets {damage.From} to {damage.To - 1} are damaged, and the partition has no other replica.";
                     response.Failed(id, new ShareRequests.Outcome(ErrorCode.CorruptMessage, message));
-                    isDone = true;
+                    mustRespond = true;
                 }
             }
             catch (LogIOException)
             {
                 response.Failed(id, ErrorCode.KafkaStorageError);
-                isDone = true;
+                mustRespond = true;
             }
         }
 
-        if (isDone && context.Connection.Closed.IsCancellationRequested)
+        if (mustRespond && context.Connection.Closed.IsCancellationRequested)
         {
             // The session has ended while records were taken for it.
-            foreach (var id in order)
+            foreach (var id in partitionIds)
             {
                 requests.Partitions.FindExisting(id)?.Release(session.Member);
             }
         }
 
-        return isDone;
+        return mustRespond;
     }
 }

@@ -49,7 +49,8 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
 
         if (Response.Responses.Find(topic => topic.TopicId == id.TopicId) is not { } topic)
         {
-            Response.Responses.Add(topic = new() { TopicId = id.TopicId });
+            topic = new() { TopicId = id.TopicId };
+            Response.Responses.Add(topic);
         }
 
         data = new() { PartitionIndex = id.Partition, Records = Records.Empty, CurrentLeader = new() { LeaderId = -1, LeaderEpoch = -1 } };

@@ -30,16 +30,23 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
             return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         }
 
-        if (request is { MemberEpoch: 0, SubscribedTopicNames: { } topics } && !broker.Image.Mirrors.IsEmpty
-            && !await broker.TryRefreshOffsetsAsync(request.GroupId, isShare: true, topics.Distinct().SelectMany(PartitionsOf)))
+        // A joining member needs the group's latest offsets from the sources of mirrors.
+        if (request is { MemberEpoch: 0, SubscribedTopicNames: { } topics } && !broker.Image.Mirrors.IsEmpty)
         {
-            return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress };
+            var partitions = topics.Distinct().SelectMany(PartitionsOf);
+            if (!await broker.TryRefreshOffsetsAsync(request.GroupId, isShare: true, partitions))
+            {
+                return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress };
+            }
         }
 
         // An empty group id has no coordinator, even though its hash points at a partition.
-        var result = request.GroupId.Length == 0
-            ? CoordinatorResult.Failed(ErrorCode.InvalidRequest)
-            : await routing.RequestAsync(context, request.GroupId, request);
+        if (request.GroupId.Length == 0)
+        {
+            return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.InvalidRequest };
+        }
+
+        var result = await routing.RequestAsync(context, request.GroupId, request);
         return result.Response ?? new ShareGroupHeartbeatResponse { ErrorCode = result.Error };
     }
 
@@ -71,8 +78,8 @@ public sealed class ShareGroupDescribeHandler(GroupRouting routing) : ApiHandler
                 group.AuthorizedOperations = context.AuthorizedOperations(Resource.Group(group.GroupId));
             }
 
-            if (group.Members.Exists(
-                member => member.Assignment.TopicPartitions.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic.TopicName)))))
+            var assignedTopics = group.Members.SelectMany(member => member.Assignment.TopicPartitions);
+            if (!assignedTopics.All(topic => context.Allows(Operation.Describe, Resource.Topic(topic.TopicName))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
                 group.ErrorMessage = "The group reads a topic on which this user lacks the Describe permission.";

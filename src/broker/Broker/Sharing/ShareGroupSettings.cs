@@ -23,34 +23,35 @@ public sealed class ShareGroupSettings(StaticSettings broker)
     public const string MaxReleaseBackoff = "share.release.backoff.max.ms";
 
     private const string Latest = "latest";
+    private const int DefaultMaxReleaseBackoffMs = 60_000;
 
     public ShareLimits LimitsOf(MetadataImage image, string group)
     {
-        var own = OwnOf(image, group);
-        return new ShareLimits(
-            Bounded(
-                own,
-                "share.partition.max.record.locks",
-                "group.share.partition.max.record.locks",
-                "group.share.min.partition.max.record.locks",
-                "group.share.max.partition.max.record.locks"),
-            Bounded(
-                own,
-                "share.delivery.count.limit",
-                "group.share.delivery.count.limit",
-                "group.share.min.delivery.count.limit",
-                "group.share.max.delivery.count.limit"),
-            Bounded(
-                own,
-                "share.record.lock.duration.ms",
-                "group.share.record.lock.duration.ms",
-                "group.share.min.record.lock.duration.ms",
-                "group.share.max.record.lock.duration.ms"))
+        var groupConfig = OwnOf(image, group);
+        var maxRecordLocks = Bounded(
+            groupConfig,
+            "share.partition.max.record.locks",
+            defaultSetting: "group.share.partition.max.record.locks",
+            minSetting: "group.share.min.partition.max.record.locks",
+            maxSetting: "group.share.max.partition.max.record.locks");
+        var maxDeliveries = Bounded(
+            groupConfig,
+            "share.delivery.count.limit",
+            defaultSetting: "group.share.delivery.count.limit",
+            minSetting: "group.share.min.delivery.count.limit",
+            maxSetting: "group.share.max.delivery.count.limit");
+        var lockMs = Bounded(
+            groupConfig,
+            "share.record.lock.duration.ms",
+            defaultSetting: "group.share.record.lock.duration.ms",
+            minSetting: "group.share.min.record.lock.duration.ms",
+            maxSetting: "group.share.max.record.lock.duration.ms");
+        return new ShareLimits(maxRecordLocks, maxDeliveries, lockMs)
         {
-            ReleaseBackoffMs = Number(own, ReleaseBackoff) ?? 0,
-            MaxReleaseBackoffMs = Number(own, MaxReleaseBackoff) ?? 60_000,
-            KeepsDeadLetters = own.GetValueOrDefault(DeadLetters.TopicSetting) is { Length: > 0 },
-            OrdersByKey = own.GetValueOrDefault(Ordering) == "key",
+            ReleaseBackoffMs = Number(groupConfig, ReleaseBackoff) ?? 0,
+            MaxReleaseBackoffMs = Number(groupConfig, MaxReleaseBackoff) ?? DefaultMaxReleaseBackoffMs,
+            KeepsDeadLetters = groupConfig.GetValueOrDefault(DeadLetters.TopicSetting) is { Length: > 0 },
+            OrdersByKey = groupConfig.GetValueOrDefault(Ordering) == "key",
         };
     }
 
@@ -65,9 +66,24 @@ public sealed class ShareGroupSettings(StaticSettings broker)
     private static ImmutableSortedDictionary<string, string> OwnOf(MetadataImage image, string group) =>
         image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group));
 
-    private int Bounded(ImmutableSortedDictionary<string, string> own, string name, string usual, string least, string max) =>
-        Number(own, name) is { } wanted ? Math.Max(broker.GetInt(least), Math.Min(broker.GetInt(max), wanted)) : broker.GetInt(usual);
+    private int Bounded(
+        ImmutableSortedDictionary<string, string> groupConfig, string name, string defaultSetting, string minSetting, string maxSetting)
+    {
+        if (Number(groupConfig, name) is not { } value)
+        {
+            return broker.GetInt(defaultSetting);
+        }
 
-    private static int? Number(ImmutableSortedDictionary<string, string> own, string name) =>
-        own.TryGetValue(name, out var text) && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+        return Math.Max(broker.GetInt(minSetting), Math.Min(broker.GetInt(maxSetting), value));
+    }
+
+    private static int? Number(ImmutableSortedDictionary<string, string> groupConfig, string name)
+    {
+        if (!groupConfig.TryGetValue(name, out var text))
+        {
+            return null;
+        }
+
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
 }

@@ -25,7 +25,7 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
     {
         var rejected = context.TakeRejected(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId));
         // Check the topics before asking the coordinator, because its response reveals whether a topic exists.
-        var hidden = request.Groups
+        var deniedTopicsByGroup = request.Groups
             .SelectMany(group => context.TakeRejected(group.Topics ?? [], Operation.Describe, topic => Resource.Topic(topic.TopicName))
                 .Select(topic => (group.GroupId, Topic: topic)))
             .ToLookup(entry => entry.GroupId, entry => entry.Topic);
@@ -39,26 +39,36 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         foreach (var group in groups)
         {
             context.TakeRejected(group.Topics, Operation.Describe, topic => Resource.Topic(topic.TopicName));
-            await Task.WhenAll(group.Topics.SelectMany(topic => topic.Partitions.Where(partition => partition.ErrorCode == ErrorCode.None)
-                .Select(partition => FillAsync(new SharePartitionId(group.GroupId, topic.TopicId, partition.PartitionIndex), partition))));
+            await FillGroupOffsetsAsync(group);
             if (group.ErrorCode == ErrorCode.None)
             {
-                group.Topics.AddRange(hidden[group.GroupId].Select(Reject));
+                group.Topics.AddRange(deniedTopicsByGroup[group.GroupId].Select(Reject));
             }
         }
 
-        return new DescribeShareGroupOffsetsResponse
+        var response = new DescribeShareGroupOffsetsResponse();
+        foreach (var group in rejected)
         {
-            Groups =
-            [
-                .. rejected.Select(group => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup
-                {
-                    GroupId = group.GroupId,
-                    ErrorCode = ErrorCode.GroupAuthorizationFailed
-                }),
-                .. groups,
-            ],
-        };
+            response.Groups.Add(new() { GroupId = group.GroupId, ErrorCode = ErrorCode.GroupAuthorizationFailed });
+        }
+
+        response.Groups.AddRange(groups);
+        return response;
+    }
+
+    private Task FillGroupOffsetsAsync(DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
+    {
+        var lookups = new List<Task>();
+        foreach (var topic in group.Topics)
+        {
+            foreach (var partition in topic.Partitions.Where(partition => partition.ErrorCode == ErrorCode.None))
+            {
+                var id = new SharePartitionId(group.GroupId, topic.TopicId, partition.PartitionIndex);
+                lookups.Add(FillAsync(id, partition));
+            }
+        }
+
+        return Task.WhenAll(lookups);
     }
 
     private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic Reject(
@@ -93,7 +103,12 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         partition.ErrorMessage = summary.ErrorMessage;
         partition.StartOffset = summary.StartOffset;
         partition.LeaderEpoch = summary.LeaderEpoch;
-        var end = summary.StartOffset >= 0 && summary.DeliveryCompleteCount >= 0 ? await EndOffsetAsync(id) : Unknown;
+        if (summary.StartOffset < 0 || summary.DeliveryCompleteCount < 0)
+        {
+            return;
+        }
+
+        var end = await EndOffsetAsync(id);
         if (end >= 0)
         {
             partition.Lag = Math.Max(0, end - summary.StartOffset - summary.DeliveryCompleteCount);
@@ -137,9 +152,12 @@ public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing) : Guarde
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterShareGroupOffsetsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
-        var result = request.GroupId.Length == 0
-            ? CoordinatorResult.Failed(ErrorCode.InvalidGroupId)
-            : await routing.RequestAsync(context, request.GroupId, request);
+        var result = CoordinatorResult.Failed(ErrorCode.InvalidGroupId);
+        if (request.GroupId.Length > 0)
+        {
+            result = await routing.RequestAsync(context, request.GroupId, request);
+        }
+
         var response = result.Response as AlterShareGroupOffsetsResponse ?? new AlterShareGroupOffsetsResponse { ErrorCode = result.Error };
         response.Responses.AddRange(rejected.Select(topic => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
         {
@@ -166,9 +184,12 @@ public sealed class DeleteShareGroupOffsetsHandler(GroupRouting routing) : Guard
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteShareGroupOffsetsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
-        var result = request.GroupId.Length == 0
-            ? CoordinatorResult.Failed(ErrorCode.InvalidGroupId)
-            : await routing.RequestAsync(context, request.GroupId, request);
+        var result = CoordinatorResult.Failed(ErrorCode.InvalidGroupId);
+        if (request.GroupId.Length > 0)
+        {
+            result = await routing.RequestAsync(context, request.GroupId, request);
+        }
+
         var response = result.Response as DeleteShareGroupOffsetsResponse ?? new DeleteShareGroupOffsetsResponse { ErrorCode = result.Error };
         response.Responses.AddRange(rejected.Select(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
         {

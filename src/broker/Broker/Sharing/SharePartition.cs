@@ -4,11 +4,13 @@ using Milena.Model;
 namespace Milena.Broker.Sharing;
 
 /// <summary>What a share group allows in one partition.</summary>
-/// <param name="MaxRecordLocks">So many records may be in flight before new ones are given out.</param>
+/// <param name="MaxRecordLocks">New records are acquired only while fewer than this many are in flight.</param>
 /// <param name="MaxDeliveries">How often a record is given to a consumer before the group gives it up.</param>
 /// <param name="LockMs">How long a consumer may keep a record before it must have responded.</param>
 public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int LockMs)
 {
+    private const int MaxBackoffDoublings = 30;
+
     /// <summary>How long a record is held back after its first release. The time doubles with each further release; 0 disables the backoff.</summary>
     public int ReleaseBackoffMs { get; init; }
 
@@ -21,8 +23,12 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
     public bool OrdersByKey { get; init; }
 
     /// <summary>How long a record is held back after this many deliveries.</summary>
-    public long BackoffOf(short deliveries) =>
-        Math.Min((long)ReleaseBackoffMs << Math.Clamp(deliveries - 1, 0, 30), Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs));
+    public long BackoffOf(short deliveries)
+    {
+        var doublings = Math.Clamp(deliveries - 1, 0, MaxBackoffDoublings);
+        var maxBackoffMs = Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs);
+        return Math.Min((long)ReleaseBackoffMs << doublings, maxBackoffMs);
+    }
 }
 
 /// <summary>A batch as it lies in the log.</summary>
@@ -86,8 +92,9 @@ public sealed class SharePartition
         {
             // Offsets that the coordinator does not list were in flight and unacknowledged when the former leader stopped.
             ExtendTo(batch.First - 1);
-            _flight.Add(
-                new(Math.Max(batch.First, startOffset), batch.Last, (DeliveryState)batch.State, batch.DeliveryCount, null, 0, IsUnwritten: false));
+            var first = Math.Max(batch.First, startOffset);
+            var state = (DeliveryState)batch.State;
+            _flight.Add(new(first, batch.Last, state, batch.DeliveryCount, Member: null, UntilMs: 0, IsUnwritten: false));
         }
 
         TrimWindow();
@@ -119,7 +126,8 @@ public sealed class SharePartition
             }
         }
 
-        return EndOffset - StartOffset < Limits.MaxRecordLocks ? EndOffset : null;
+        var hasRoom = EndOffset - StartOffset < Limits.MaxRecordLocks;
+        return hasRoom ? EndOffset : null;
     }
 
     /// <summary>Gives records to a consumer.</summary>
@@ -135,10 +143,17 @@ public sealed class SharePartition
             _keys.Begin(Flight, StartOffset, next, nowMs);
         }
 
-        var acquisition = new Acquisition(member, maxRecords, isStrict, nowMs, Limits, Limits.OrdersByKey ? _keys : null, GiveUp);
+        var keyOrder = Limits.OrdersByKey ? _keys : null;
+        var acquisition = new Acquisition(member, maxRecords, isStrict, nowMs, Limits, keyOrder, GiveUp);
         foreach (var batch in batches.Where(batch => batch.Last >= from))
         {
-            if (acquisition.IsFull || (acquisition.Count > 0 && !HasFree(Math.Max(next, batch.First), batch.Last, nowMs)))
+            if (acquisition.IsFull)
+            {
+                break;
+            }
+
+            // The response holds consecutive batches, so it ends at a batch that has nothing for this consumer.
+            if (acquisition.Count > 0 && !HasFree(Math.Max(next, batch.First), batch.Last, nowMs))
             {
                 break;
             }
@@ -152,18 +167,14 @@ public sealed class SharePartition
             ExtendTo(last);
             if (batch.First > next)
             {
-                // Compaction has taken what was there.
-                _flight.Change(
-                    next, Math.Min(batch.First - 1, last), (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
+                // Compaction has removed the offsets before this batch.
+                _flight.Change(next, Math.Min(batch.First - 1, last), ArchiveIfFree);
                 next = batch.First;
             }
 
             if (next <= last)
             {
-                _flight.Change(
-                    next,
-                    last,
-                    batch.HasRecords ? acquisition.Take : (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
+                _flight.Change(next, last, batch.HasRecords ? acquisition.Take : ArchiveIfFree);
             }
 
             next = last + 1;
@@ -172,6 +183,12 @@ public sealed class SharePartition
         _hasChanges |= acquisition.HasGivenUp;
         TrimWindow();
         return acquisition.Taken;
+
+        void ArchiveIfFree(InFlight range, Action<InFlight> put)
+        {
+            var replacement = range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range;
+            put(replacement);
+        }
     }
 
     /// <summary>Stores the hash of a record's key, if records are ordered by key. Call it before the record's batch is processed.</summary>
@@ -192,25 +209,30 @@ public sealed class SharePartition
 
         foreach (var acknowledgement in acknowledgements.Where(acknowledgement => acknowledgement.Last >= StartOffset))
         {
-            var first = acknowledgement.First;
-            var types = acknowledgement.Types;
-            _flight.Change(Math.Max(first, StartOffset), acknowledgement.Last, (range, put) =>
-            {
-                if (types.Count == 1)
-                {
-                    put(OnResponse(range, (AcknowledgeType)types[0], nowMs));
-                    return;
-                }
-
-                for (var offset = range.First; offset <= range.Last; offset++)
-                {
-                    put(OnResponse(range with { First = offset, Last = offset }, (AcknowledgeType)types[(int)(offset - first)], nowMs));
-                }
-            });
+            AcknowledgeRange(acknowledgement, nowMs);
         }
 
         TrimWindow();
         return ErrorCode.None;
+    }
+
+    private void AcknowledgeRange(Acknowledgement acknowledgement, long nowMs)
+    {
+        var (first, last, types) = acknowledgement;
+        _flight.Change(Math.Max(first, StartOffset), last, (range, put) =>
+        {
+            if (types.Count == 1)
+            {
+                put(OnResponse(range, (AcknowledgeType)types[0], nowMs));
+                return;
+            }
+
+            for (var offset = range.First; offset <= range.Last; offset++)
+            {
+                var type = (AcknowledgeType)types[(int)(offset - first)];
+                put(OnResponse(range with { First = offset, Last = offset }, type, nowMs));
+            }
+        });
     }
 
     /// <summary>Releases all records of a consumer that is gone.</summary>
@@ -226,10 +248,10 @@ public sealed class SharePartition
         for (var index = 0; index < _flight.Count; index++)
         {
             var range = _flight[index];
-            if ((range.State == DeliveryState.Acquired || (range.State == DeliveryState.Available && range.UntilMs > nowMs))
-                && !(due <= range.UntilMs))
+            var isBackingOff = range.State == DeliveryState.Available && range.UntilMs > nowMs;
+            if (range.State == DeliveryState.Acquired || isBackingOff)
             {
-                due = range.UntilMs;
+                due = Math.Min(due ?? long.MaxValue, range.UntilMs);
             }
         }
 
@@ -271,15 +293,15 @@ public sealed class SharePartition
             _hasChanges = true;
             _flight.Change(Math.Max(letter.First, StartOffset), letter.Last, (range, put) =>
             {
-                var unwritten = Math.Clamp(writtenEndOffset, range.First, range.Last + 1);
-                if (unwritten > range.First)
+                var firstUnwritten = Math.Clamp(writtenEndOffset, range.First, range.Last + 1);
+                if (firstUnwritten > range.First)
                 {
-                    put(Done(range with { Last = unwritten - 1 }, DeliveryState.Archived));
+                    put(Done(range with { Last = firstUnwritten - 1 }, DeliveryState.Archived));
                 }
 
-                if (unwritten <= range.Last)
+                if (firstUnwritten <= range.Last)
                 {
-                    put(Done(range with { First = unwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
+                    put(Done(range with { First = firstUnwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
                 }
             });
         }
@@ -297,19 +319,24 @@ public sealed class SharePartition
 
         _hasChanges = false;
         var batches = new List<StateBatch>();
-        var complete = 0L;
+        var completeCount = 0L;
         _flight.ChangeAll(range =>
         {
-            complete += range.IsDone ? range.Count : 0;
+            if (range.IsDone)
+            {
+                completeCount += range.Count;
+            }
+
             if (range.IsUnwritten)
             {
                 // Acquired records are persisted as available, because they would be free if this broker failed.
-                batches.Add(new(range.First, range.Last, range.IsDone ? (sbyte)range.State : DeliveryStates.Available, range.Deliveries));
+                var state = range.IsDone ? (sbyte)range.State : DeliveryStates.Available;
+                batches.Add(new(range.First, range.Last, state, range.Deliveries));
             }
 
             return range with { IsUnwritten = false };
         });
-        return new ShareChange(StartOffset, (int)complete, batches);
+        return new ShareChange(StartOffset, (int)completeCount, batches);
     }
 
     /// <summary>The state of each record in flight, for tests.</summary>
@@ -334,9 +361,16 @@ public sealed class SharePartition
         };
     }
 
-    private InFlight Freed(InFlight range, long nowMs) => range.Deliveries >= Limits.MaxDeliveries
-        ? GiveUp(range, isRejected: false)
-        : Done(range, DeliveryState.Available) with { UntilMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.BackoffOf(range.Deliveries) };
+    private InFlight Freed(InFlight range, long nowMs)
+    {
+        if (range.Deliveries >= Limits.MaxDeliveries)
+        {
+            return GiveUp(range, isRejected: false);
+        }
+
+        var availableAtMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.BackoffOf(range.Deliveries);
+        return Done(range, DeliveryState.Available) with { UntilMs = availableAtMs };
+    }
 
     private InFlight GiveUp(InFlight range, bool isRejected)
     {
@@ -349,11 +383,11 @@ public sealed class SharePartition
         return Done(range, DeliveryState.Archiving);
     }
 
-    private void GiveBack(Func<InFlight, bool> isGivenBack, long nowMs)
+    private void GiveBack(Func<InFlight, bool> shouldRelease, long nowMs)
     {
         _flight.ChangeAll(range =>
         {
-            if (range.State != DeliveryState.Acquired || !isGivenBack(range))
+            if (range.State != DeliveryState.Acquired || !shouldRelease(range))
             {
                 return range;
             }
@@ -401,30 +435,41 @@ public sealed class SharePartition
     }
 
     /// <summary>How far a batch may be given out: new records only while few enough are in flight.</summary>
-    private long LastWithin(long last) => last < EndOffset ? last
-        : EndOffset - StartOffset >= Limits.MaxRecordLocks ? EndOffset - 1
-        : Math.Min(last, StartOffset + MaxWindow - 1);
+    private long LastWithin(long last)
+    {
+        if (last < EndOffset)
+        {
+            return last;
+        }
+
+        if (EndOffset - StartOffset >= Limits.MaxRecordLocks)
+        {
+            return EndOffset - 1;
+        }
+
+        return Math.Min(last, StartOffset + MaxWindow - 1);
+    }
 
     private void ExtendTo(long last)
     {
         if (last >= EndOffset)
         {
-            _flight.Add(new(EndOffset, last, DeliveryState.Available, 0, null, 0, IsUnwritten: false));
+            _flight.Add(new(EndOffset, last, DeliveryState.Available, Deliveries: 0, Member: null, UntilMs: 0, IsUnwritten: false));
         }
     }
 
     /// <summary>Trims the window, so that it starts at the first incomplete record and ends after the last record that was ever delivered.</summary>
     private void TrimWindow()
     {
-        var done = 0;
-        while (done < _flight.Count && _flight[done].IsDone)
+        var completeRanges = 0;
+        while (completeRanges < _flight.Count && _flight[completeRanges].IsDone)
         {
-            done++;
+            completeRanges++;
         }
 
-        if (done > 0)
+        if (completeRanges > 0)
         {
-            StartOffset = _flight[done - 1].Last + 1;
+            StartOffset = _flight[completeRanges - 1].Last + 1;
             _flight.DropBelow(StartOffset);
             _hasChanges = true;
         }

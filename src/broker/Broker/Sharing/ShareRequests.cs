@@ -18,12 +18,25 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     internal SharedPartitions Partitions => partitions;
 
     /// <summary>What is wrong with the request as a whole.</summary>
-    internal Outcome Check(string? group, string? member) =>
-        !Features.SharesGroups(broker.Image)
-            ? new Outcome(ErrorCode.UnsupportedVersion, $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.")
-        : string.IsNullOrEmpty(group) ? new Outcome(ErrorCode.InvalidRequest, "The request names no group.")
-        : string.IsNullOrEmpty(member) ? new Outcome(ErrorCode.InvalidRequest, "The request names no member.")
-        : ErrorCode.None;
+    internal Outcome Check(string? group, string? member)
+    {
+        if (!Features.SharesGroups(broker.Image))
+        {
+            return new(ErrorCode.UnsupportedVersion, $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.");
+        }
+
+        if (string.IsNullOrEmpty(group))
+        {
+            return new(ErrorCode.InvalidRequest, "The request names no group.");
+        }
+
+        if (string.IsNullOrEmpty(member))
+        {
+            return new(ErrorCode.InvalidRequest, "The request names no member.");
+        }
+
+        return ErrorCode.None;
+    }
 
     internal int LockMsOf(string group) => partitions.Settings.LimitsOf(broker.Image, group).LockMs;
 
@@ -31,9 +44,17 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     internal Outcome Find(RequestContext context, SharePartitionId id, out SharedPartition? partition)
     {
         partition = null;
-        return broker.Image.FindTopic(id.TopicId) is not { } topic ? ErrorCode.UnknownTopicId
-            : !context.Allows(Operation.Read, Resource.Topic(topic.Name)) ? ErrorCode.TopicAuthorizationFailed
-            : partitions.Find(id, out partition);
+        if (broker.Image.FindTopic(id.TopicId) is not { } topic)
+        {
+            return ErrorCode.UnknownTopicId;
+        }
+
+        if (!context.Allows(Operation.Read, Resource.Topic(topic.Name)))
+        {
+            return ErrorCode.TopicAuthorizationFailed;
+        }
+
+        return partitions.Find(id, out partition);
     }
 
     /// <summary>Applies a consumer's acknowledgements for one partition.</summary>
@@ -46,8 +67,13 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
             return new(ErrorCode.InvalidRequest, reason);
         }
 
-        var found = Find(context, id, out var partition);
-        return found.Error == ErrorCode.None ? await partition!.AcknowledgeAsync(member, acknowledgements) : found;
+        var lookup = Find(context, id, out var partition);
+        if (lookup.Error != ErrorCode.None)
+        {
+            return lookup;
+        }
+
+        return await partition!.AcknowledgeAsync(member, acknowledgements);
     }
 
     /// <summary>The leader that a client is to ask instead of this broker.</summary>
@@ -59,9 +85,14 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
             return (-1, -1, null);
         }
 
-        return (registration.Leader, registration.LeaderEpoch, broker.EndPointOf(registration.Leader, context.Connection.ListenerName) is { } endPoint
-            ? new BrokerAddress(registration.Leader, endPoint.Host, endPoint.Port, broker.Image.Brokers[registration.Leader].Rack)
-            : null);
+        var leader = registration.Leader;
+        BrokerAddress? address = null;
+        if (broker.EndPointOf(leader, context.Connection.ListenerName) is { } endPoint)
+        {
+            address = new BrokerAddress(leader, endPoint.Host, endPoint.Port, broker.Image.Brokers[leader].Rack);
+        }
+
+        return (leader, registration.LeaderEpoch, address);
     }
 
     internal sealed record BrokerAddress(int Id, string Host, int Port, string? Rack);
