@@ -25,8 +25,10 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         {
             var response = await broker.Controller.RequestAsync<CreateTopicsResponse>(request, Timeout);
             response.Topics.ForEach(WarnOfRejection);
-            await broker.WhenLeadingAsync(
-                response.Topics.Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists).Select(topic => topic.Name));
+            var existingTopics = response.Topics
+                .Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists)
+                .Select(topic => topic.Name);
+            await broker.WhenLeadingAsync(existingTopics);
             return response.Topics.ToDictionary(
                 topic => topic.Name,
                 topic => topic.ErrorCode == ErrorCode.TopicAlreadyExists ? ErrorCode.None : topic.ErrorCode);
@@ -40,9 +42,15 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// <summary>Logs why an internal topic was not created. Clients learn only that there is no coordinator yet.</summary>
     private void WarnOfRejection(CreateTopicsResponse.CreatableTopicResult topic)
     {
-        if (topic is { Name: TopicNames.ConsumerOffsets or TopicNames.TransactionState or TopicNames.ShareGroupState }
-            && topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)
-            && Interlocked.Exchange(ref _error, topic.ErrorMessage) != topic.ErrorMessage)
+        var isCoordinatorTopic =
+            topic.Name is TopicNames.ConsumerOffsets or TopicNames.TransactionState or TopicNames.ShareGroupState;
+        if (!isCoordinatorTopic || topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists)
+        {
+            return;
+        }
+
+        var previousError = Interlocked.Exchange(ref _error, topic.ErrorMessage);
+        if (previousError != topic.ErrorMessage)
         {
             NotMade(broker.Logs.CreateLogger<TopicAutoCreation>(), topic.Name, topic.ErrorMessage);
         }
@@ -75,18 +83,18 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         _ => new() { Name = name, NumPartitions = -1, ReplicationFactor = -1 },
     };
 
-    /// <param name="size">The settings that say how large the topic is to be.</param>
+    /// <param name="sizeSettings">The settings that say how large the topic is to be.</param>
     private CreateTopicsRequest.CreatableTopic Internal(
-        string name, (string Partitions, string Replicas, string SegmentBytes) size, params (string Name, string Value)[] configs)
+        string name, (string Partitions, string Replicas, string SegmentBytes) sizeSettings, params (string Name, string Value)[] configs)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
             Name = name,
-            NumPartitions = broker.Settings.GetInt(size.Partitions),
-            ReplicationFactor = InternalReplicationFactor(size.Replicas),
+            NumPartitions = broker.Settings.GetInt(sizeSettings.Partitions),
+            ReplicationFactor = InternalReplicationFactor(sizeSettings.Replicas),
             Configs =
             [
-                new() { Name = "segment.bytes", Value = broker.Settings.GetString(size.SegmentBytes) },
+                new() { Name = "segment.bytes", Value = broker.Settings.GetString(sizeSettings.SegmentBytes) },
                 .. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Name, Value = config.Value }),
             ],
         };
@@ -103,8 +111,10 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// The configured replication factor, limited to the available brokers: a single node must be able to store offsets. The factor is raised when
     /// brokers are added.
     /// </summary>
-    private short InternalReplicationFactor(string setting) =>
-        (short)Math.Clamp(
-            broker.Image.Brokers.Values.Count(registration => PartitionAssignment.AcceptsReplicas(broker.Image, registration)), 1,
-            broker.Settings.GetInt(setting));
+    private short InternalReplicationFactor(string setting)
+    {
+        var availableBrokers = broker.Image.Brokers.Values
+            .Count(registration => PartitionAssignment.AcceptsReplicas(broker.Image, registration));
+        return (short)Math.Clamp(availableBrokers, 1, broker.Settings.GetInt(setting));
+    }
 }

@@ -48,9 +48,16 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
 
     // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds no leader waits before it asks
     // again.
-    private ErrorCode LeaderError(PartitionRegistration partition, short version) => IsReachable(partition.Leader) ? ErrorCode.None
-        : partition.Leader != PartitionRegistration.NoLeader && version > 0 ? ErrorCode.ListenerNotFound
-        : ErrorCode.LeaderNotAvailable;
+    private ErrorCode LeaderError(PartitionRegistration partition, short version)
+    {
+        if (IsReachable(partition.Leader))
+        {
+            return ErrorCode.None;
+        }
+
+        var hasLeader = partition.Leader != PartitionRegistration.NoLeader;
+        return hasLeader && version > 0 ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
+    }
 
     private bool IsReachable(int brokerId) =>
         image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && broker.EndPoint(listenerName) is not null;

@@ -34,7 +34,14 @@ internal sealed class ShareSession(string group, string member, ClientConnection
     /// <summary>The partitions, each time beginning with another one: a busy one does not starve the others.</summary>
     public IReadOnlyList<SharePartitionId> RotatePartitions()
     {
-        var first = _partitions.Count == 0 ? 0 : (_turn++ & int.MaxValue) % _partitions.Count;
+        if (_partitions.Count == 0)
+        {
+            return [];
+        }
+
+        // The mask keeps the index from becoming negative when the counter overflows.
+        var first = (_turn & int.MaxValue) % _partitions.Count;
+        _turn++;
         return [.. _partitions.Skip(first), .. _partitions.Take(first)];
     }
 }
@@ -69,7 +76,7 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
         IEnumerable<SharePartitionId> named, IEnumerable<SharePartitionId> forgotten, out ShareSession? session, out bool isLast)
     {
         isLast = epoch == LastEpoch;
-        ShareSession? former = null;
+        ShareSession? previousSession = null;
         lock (_gate)
         {
             var isKnown = _sessions.TryGetValue((group, member), out session);
@@ -85,29 +92,31 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
                     return ErrorCode.ShareSessionLimitReached;
                 }
 
-                former = session;
-                _sessions[(group, member)] = session = new ShareSession(group, member, connection);
+                previousSession = session;
+                session = new ShareSession(group, member, connection);
+                _sessions[(group, member)] = session;
             }
             else if (!isKnown)
             {
                 return ErrorCode.ShareSessionNotFound;
             }
-            else if (!isLast && epoch != session!.NextEpoch)
-            {
-                return ErrorCode.InvalidShareSessionEpoch;
-            }
             else if (!isLast)
             {
-                session!.Advance();
+                if (epoch != session!.NextEpoch)
+                {
+                    return ErrorCode.InvalidShareSessionEpoch;
+                }
+
+                session.Advance();
             }
 
             session!.Update(named, forgotten);
         }
 
-        if (epoch == FirstEpoch && !ReferenceEquals(former?.Connection, connection))
+        if (epoch == FirstEpoch && !ReferenceEquals(previousSession?.Connection, connection))
         {
-            var begun = session;
-            connection.Closed.Register(() => End(begun));
+            var newSession = session;
+            connection.Closed.Register(() => End(newSession));
         }
 
         return ErrorCode.None;

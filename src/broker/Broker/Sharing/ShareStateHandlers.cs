@@ -32,9 +32,7 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     {
         var failed = new List<(SharePartitionId, ErrorCode)>();
         var requests = new List<(IReadOnlySet<SharePartitionId> Ids, Task<CoordinatorResult> Result)>();
-        foreach (var part in idsOf(request)
-            .Distinct()
-            .GroupBy(id => broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null ? null : states.PartitionOf(id)))
+        foreach (var part in idsOf(request).Distinct().GroupBy(FindCoordinatorPartition))
         {
             if (part.Key is { } partition)
             {
@@ -43,9 +41,11 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
             }
             else
             {
-                failed.AddRange(part.Select(id => (id, broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null
-                    ? ErrorCode.UnknownTopicOrPartition
-                    : ErrorCode.NotCoordinator)));
+                foreach (var id in part)
+                {
+                    var error = IsKnownPartition(id) ? ErrorCode.NotCoordinator : ErrorCode.UnknownTopicOrPartition;
+                    failed.Add((id, error));
+                }
             }
         }
 
@@ -69,6 +69,12 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     protected override IResponseMessage Reject(TRequest request, short version, ErrorCode error) =>
         Merge([], [.. idsOf(request).Distinct().Select(id => (id, error))]);
 
+    private bool IsKnownPartition(SharePartitionId id) =>
+        broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not null;
+
+    private TopicPartition? FindCoordinatorPartition(SharePartitionId id) =>
+        IsKnownPartition(id) ? states.PartitionOf(id) : null;
+
     private TResponse Merge(List<TResponse> responses, List<(SharePartitionId Id, ErrorCode Error)> failed)
     {
         var results = responses.SelectMany(resultsOf).SelectMany(topic => topic.Results.Select(result => (topic.TopicId, Result: result)));
@@ -88,86 +94,140 @@ public static class ShareStateHandlers
 {
     public static IEnumerable<IApiHandler> All(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators) =>
     [
-        new ShareStateHandler<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse, InitializeShareGroupStateResponse.PartitionResult>(
+        CreateInitializeHandler(broker, states, coordinators),
+        CreateReadHandler(broker, states, coordinators),
+        CreateWriteHandler(broker, states, coordinators),
+        CreateDeleteHandler(broker, states, coordinators),
+        CreateSummaryHandler(broker, states, coordinators),
+    ];
+
+    private static ShareStateHandler<
+        InitializeShareGroupStateRequest,
+        InitializeShareGroupStateResponse,
+        InitializeShareGroupStateResponse.PartitionResult>
+        CreateInitializeHandler(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators)
+    {
+        return new(
             ApiKey.InitializeShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(
-                topic => topic.Partitions.Select(partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
-            (request, ids) => new InitializeShareGroupStateRequest
+            idsOf: request => request.Topics.SelectMany(topic => topic.Partitions.Select(
+                partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            partOf: (request, ids) => new InitializeShareGroupStateRequest
             {
                 GroupId = request.GroupId,
                 Topics = request.Topics.ConvertAll(topic => new InitializeShareGroupStateRequest.InitializeStateData
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.FindAll(partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
+                    Partitions = topic.Partitions.FindAll(
+                        partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
                 }),
             },
-            response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
-            (partition, error) => new() { Partition = partition, ErrorCode = error },
-            (response, topicId, results) => response.Results.Add(new() { TopicId = topicId, Partitions = results })),
-        new ShareStateHandler<ReadShareGroupStateRequest, ReadShareGroupStateResponse, ReadShareGroupStateResponse.PartitionResult>(
+            resultsOf: response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
+            failure: (partition, error) => new() { Partition = partition, ErrorCode = error },
+            addTopic: (response, topicId, results) =>
+                response.Results.Add(new() { TopicId = topicId, Partitions = results }));
+    }
+
+    private static ShareStateHandler<
+        ReadShareGroupStateRequest,
+        ReadShareGroupStateResponse,
+        ReadShareGroupStateResponse.PartitionResult>
+        CreateReadHandler(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators)
+    {
+        return new(
             ApiKey.ReadShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(
-                topic => topic.Partitions.Select(partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
-            (request, ids) => new ReadShareGroupStateRequest
+            idsOf: request => request.Topics.SelectMany(topic => topic.Partitions.Select(
+                partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            partOf: (request, ids) => new ReadShareGroupStateRequest
             {
                 GroupId = request.GroupId,
                 Topics = request.Topics.ConvertAll(topic => new ReadShareGroupStateRequest.ReadStateData
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.FindAll(partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
+                    Partitions = topic.Partitions.FindAll(
+                        partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
                 }),
             },
-            response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
-            (partition, error) => new() { Partition = partition, ErrorCode = error },
-            (response, topicId, results) => response.Results.Add(new() { TopicId = topicId, Partitions = results })),
-        new ShareStateHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse, WriteShareGroupStateResponse.PartitionResult>(
+            resultsOf: response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
+            failure: (partition, error) => new() { Partition = partition, ErrorCode = error },
+            addTopic: (response, topicId, results) =>
+                response.Results.Add(new() { TopicId = topicId, Partitions = results }));
+    }
+
+    private static ShareStateHandler<
+        WriteShareGroupStateRequest,
+        WriteShareGroupStateResponse,
+        WriteShareGroupStateResponse.PartitionResult>
+        CreateWriteHandler(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators)
+    {
+        return new(
             ApiKey.WriteShareGroupState, new(0, 1), broker, states, coordinators,
-            request => request.Topics.SelectMany(
-                topic => topic.Partitions.Select(partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
-            (request, ids) => new WriteShareGroupStateRequest
+            idsOf: request => request.Topics.SelectMany(topic => topic.Partitions.Select(
+                partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            partOf: (request, ids) => new WriteShareGroupStateRequest
             {
                 GroupId = request.GroupId,
                 Topics = request.Topics.ConvertAll(topic => new WriteShareGroupStateRequest.WriteStateData
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.FindAll(partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
+                    Partitions = topic.Partitions.FindAll(
+                        partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
                 }),
             },
-            response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
-            (partition, error) => new() { Partition = partition, ErrorCode = error },
-            (response, topicId, results) => response.Results.Add(new() { TopicId = topicId, Partitions = results })),
-        new ShareStateHandler<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, DeleteShareGroupStateResponse.PartitionResult>(
+            resultsOf: response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
+            failure: (partition, error) => new() { Partition = partition, ErrorCode = error },
+            addTopic: (response, topicId, results) =>
+                response.Results.Add(new() { TopicId = topicId, Partitions = results }));
+    }
+
+    private static ShareStateHandler<
+        DeleteShareGroupStateRequest,
+        DeleteShareGroupStateResponse,
+        DeleteShareGroupStateResponse.PartitionResult>
+        CreateDeleteHandler(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators)
+    {
+        return new(
             ApiKey.DeleteShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(
-                topic => topic.Partitions.Select(partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
-            (request, ids) => new DeleteShareGroupStateRequest
+            idsOf: request => request.Topics.SelectMany(topic => topic.Partitions.Select(
+                partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            partOf: (request, ids) => new DeleteShareGroupStateRequest
             {
                 GroupId = request.GroupId,
                 Topics = request.Topics.ConvertAll(topic => new DeleteShareGroupStateRequest.DeleteStateData
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.FindAll(partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
+                    Partitions = topic.Partitions.FindAll(
+                        partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
                 }),
             },
-            response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
-            (partition, error) => new() { Partition = partition, ErrorCode = error },
-            (response, topicId, results) => response.Results.Add(new() { TopicId = topicId, Partitions = results })),
-        new ShareStateHandler<
-            ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse, ReadShareGroupStateSummaryResponse.PartitionResult>(
+            resultsOf: response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
+            failure: (partition, error) => new() { Partition = partition, ErrorCode = error },
+            addTopic: (response, topicId, results) =>
+                response.Results.Add(new() { TopicId = topicId, Partitions = results }));
+    }
+
+    private static ShareStateHandler<
+        ReadShareGroupStateSummaryRequest,
+        ReadShareGroupStateSummaryResponse,
+        ReadShareGroupStateSummaryResponse.PartitionResult>
+        CreateSummaryHandler(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators)
+    {
+        return new(
             ApiKey.ReadShareGroupStateSummary, new(0, 1), broker, states, coordinators,
-            request => request.Topics.SelectMany(
-                topic => topic.Partitions.Select(partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
-            (request, ids) => new ReadShareGroupStateSummaryRequest
+            idsOf: request => request.Topics.SelectMany(topic => topic.Partitions.Select(
+                partition => new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            partOf: (request, ids) => new ReadShareGroupStateSummaryRequest
             {
                 GroupId = request.GroupId,
                 Topics = request.Topics.ConvertAll(topic => new ReadShareGroupStateSummaryRequest.ReadStateSummaryData
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.FindAll(partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
+                    Partitions = topic.Partitions.FindAll(
+                        partition => ids.Contains(new(request.GroupId, topic.TopicId, partition.Partition))),
                 }),
             },
-            response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
-            (partition, error) => new() { Partition = partition, ErrorCode = error },
-            (response, topicId, results) => response.Results.Add(new() { TopicId = topicId, Partitions = results })),
-    ];
+            resultsOf: response => response.Results.Select(topic => (topic.TopicId, topic.Partitions)),
+            failure: (partition, error) => new() { Partition = partition, ErrorCode = error },
+            addTopic: (response, topicId, results) =>
+                response.Results.Add(new() { TopicId = topicId, Partitions = results }));
+    }
 }

@@ -58,54 +58,48 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             GroupId = owner.Id.Group,
             Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }] }],
         };
-        ReadShareGroupStateResponse.PartitionResult? read = null;
-        var error = await RequestAsync(request, response => (read = response.Results[0].Partitions[0]).ErrorCode);
+        ReadShareGroupStateResponse.PartitionResult? state = null;
+        var error = await RequestAsync(request, response =>
+        {
+            state = response.Results[0].Partitions[0];
+            return state.ErrorCode;
+        });
         if (error != ErrorCode.None)
         {
             return (error, 0, []);
         }
 
-        _stateEpoch = read!.StateEpoch;
-        return (
-            error,
-            read.StartOffset,
-            read.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount)));
+        _stateEpoch = state!.StateEpoch;
+        var batches = state.StateBatches.ConvertAll(
+            batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
+        return (error, state.StartOffset, batches);
     }
 
-    public Task<ErrorCode> WriteAsync(ShareChange change) => RequestAsync(
-        new WriteShareGroupStateRequest
+    public Task<ErrorCode> WriteAsync(ShareChange change)
+    {
+        var batches = change.Batches.Select(batch => new WriteShareGroupStateRequest.StateBatch
+        {
+            FirstOffset = batch.First,
+            LastOffset = batch.Last,
+            DeliveryState = batch.State,
+            DeliveryCount = batch.DeliveryCount
+        });
+        var partition = new WriteShareGroupStateRequest.PartitionData
+        {
+            Partition = owner.Id.Partition,
+            StateEpoch = _stateEpoch,
+            LeaderEpoch = owner.LeaderEpoch,
+            StartOffset = change.StartOffset,
+            DeliveryCompleteCount = change.CompleteCount,
+            StateBatches = [.. batches],
+        };
+        var request = new WriteShareGroupStateRequest
         {
             GroupId = owner.Id.Group,
-            Topics =
-            [
-                new()
-                {
-                    TopicId = owner.Id.TopicId,
-                    Partitions =
-                    [
-                        new()
-                        {
-                            Partition = owner.Id.Partition,
-                            StateEpoch = _stateEpoch,
-                            LeaderEpoch = owner.LeaderEpoch,
-                            StartOffset = change.StartOffset,
-                            DeliveryCompleteCount = change.CompleteCount,
-                            StateBatches =
-                            [
-                                .. change.Batches.Select(batch => new WriteShareGroupStateRequest.StateBatch
-                                {
-                                    FirstOffset = batch.First,
-                                    LastOffset = batch.Last,
-                                    DeliveryState = batch.State,
-                                    DeliveryCount = batch.DeliveryCount
-                                }),
-                            ],
-                        },
-                    ],
-                },
-            ],
-        },
-        response => response.Results[0].Partitions[0].ErrorCode);
+            Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [partition] }],
+        };
+        return RequestAsync(request, response => response.Results[0].Partitions[0].ErrorCode);
+    }
 
     private async Task WriteAllAsync()
     {
@@ -124,9 +118,13 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
                 }
             }
 
-            if (_failure == ErrorCode.None && (_failure = await WriteChangesAsync()) != ErrorCode.None)
+            if (_failure == ErrorCode.None)
             {
-                owner.End(_failure);
+                _failure = await WriteChangesAsync();
+                if (_failure != ErrorCode.None)
+                {
+                    owner.End(_failure);
+                }
             }
 
             written.SetResult(_failure);
@@ -137,7 +135,13 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     {
         try
         {
-            return await take() is { } change ? await WriteAsync(change) : ErrorCode.None;
+            var change = await take();
+            if (change is null)
+            {
+                return ErrorCode.None;
+            }
+
+            return await WriteAsync(change);
         }
         catch (Exception e)
         {
@@ -151,16 +155,16 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
-        for (var pause = MinBackoff; ; pause = pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff)
+        var backoff = MinBackoff;
+        while (true)
         {
             var result = await states.RequestAsync(owner.Id, request, CancellationToken.None);
             var error = result.Response is TResponse response ? errorOf(response) : result.Error;
             if (!ShareStates.IsTransient(error))
             {
                 // Another leader has read the state, an administrator has reset it, or the group is gone. Make the client refresh its metadata.
-                return error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest
-                    ? ErrorCode.NotLeaderOrFollower
-                    : error;
+                var isStale = error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest;
+                return isStale ? ErrorCode.NotLeaderOrFollower : error;
             }
 
             if (!owner.IsLeading)
@@ -173,7 +177,8 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
                 return ErrorCode.CoordinatorNotAvailable;
             }
 
-            await Task.Delay(pause, time);
+            await Task.Delay(backoff, time);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 }

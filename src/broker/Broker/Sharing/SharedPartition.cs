@@ -61,7 +61,7 @@ internal sealed partial class SharedPartition : IDisposable
 
     public bool IsLeading => Replica.Leadership is { IsLeader: true } leadership && leadership.Epoch == LeaderEpoch;
 
-    /// <summary>Woken when records have become free, and when the state is there.</summary>
+    /// <summary>Woken when records have become free, and when the state is loaded.</summary>
     public FetchWaiters Waiters { get; } = new();
 
     private long NowMs => (long)_broker.Time.GetElapsedTime(0).TotalMilliseconds;
@@ -89,11 +89,12 @@ internal sealed partial class SharedPartition : IDisposable
             var image = _broker.Image;
             if (!ReferenceEquals(_limitsOf, image))
             {
-                (_limitsOf, _partition.Limits) = (image, _settings.LimitsOf(image, Id.Group));
+                _partition.Limits = _settings.LimitsOf(image, Id.Group);
+                _limitsOf = image;
             }
 
-            var committed = ShareGroupSettings.SeesOnlyCommitted(image, Id.Group);
-            var read = Acquire(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, committed);
+            var isReadCommitted = ShareGroupSettings.SeesOnlyCommitted(image, Id.Group);
+            var read = AcquireFromLog(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, isReadCommitted);
             Follow();
             return read;
         }
@@ -104,9 +105,18 @@ internal sealed partial class SharedPartition : IDisposable
     {
         lock (_gate)
         {
-            return _damagedOffset is { } offset && _broker.Image.FindTopic(Id.TopicId)?.Find(Id.Partition)?.Replicas.Length == 1
-                ? Replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To)
-                : null;
+            if (_damagedOffset is not { } offset)
+            {
+                return null;
+            }
+
+            var isOnlyReplica = _broker.Image.FindTopic(Id.TopicId)?.Find(Id.Partition)?.Replicas.Length == 1;
+            if (!isOnlyReplica)
+            {
+                return null;
+            }
+
+            return Replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To);
         }
     }
 
@@ -116,9 +126,14 @@ internal sealed partial class SharedPartition : IDisposable
         Task<ErrorCode> written;
         lock (_gate)
         {
-            if (_partition is null || Error != ErrorCode.None)
+            if (Error != ErrorCode.None)
             {
-                return Task.FromResult(Error == ErrorCode.None ? ErrorCode.InvalidRecordState : Error);
+                return Task.FromResult(Error);
+            }
+
+            if (_partition is null)
+            {
+                return Task.FromResult(ErrorCode.InvalidRecordState);
             }
 
             var error = _partition.Acknowledge(member, acknowledgements, NowMs);
@@ -159,7 +174,10 @@ internal sealed partial class SharedPartition : IDisposable
     {
         lock (_gate)
         {
-            Error = Error == ErrorCode.None ? error : Error;
+            if (Error == ErrorCode.None)
+            {
+                Error = error;
+            }
         }
 
         Dispose();
@@ -176,57 +194,69 @@ internal sealed partial class SharedPartition : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    private ShareRead? Acquire(
-        SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool committed)
+    private ShareRead? AcquireFromLog(
+        SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool isReadCommitted)
     {
         var log = Replica.Log;
         partition.LogStartMoved(log.LogStartOffset);
         _damagedOffset = null;
         while (partition.NextOffset(NowMs) is { } from)
         {
-            var end = committed ? Math.Min(Replica.HighWatermark, Replica.LastStableOffset) : Replica.HighWatermark;
-            var info = default(LogReadInfo);
+            var end = Replica.HighWatermark;
+            if (isReadCommitted)
+            {
+                end = Math.Min(end, Replica.LastStableOffset);
+            }
+
+            if (from >= end)
+            {
+                return null;
+            }
+
             var recordsToRead = CountRecordsToRead(partition, from, maxRecords);
-            var slice = from < end ? log.ReadWholeBatches(from, end, maxBytes, recordsToRead, atLeastOneBatch, out info) : null;
+            var slice = log.ReadWholeBatches(from, end, maxBytes, recordsToRead, atLeastOneBatch, out var info);
             if (slice is null)
             {
                 _damagedOffset = info.Error == ErrorCode.CorruptMessage ? from : null;
                 return null;
             }
 
-            var isHeld = false;
+            var isSliceHandedOver = false;
             try
             {
-                var walk = new BatchEnumerator(slice, committed ? log.AbortedTransactions(from, end) : []);
-                if (committed && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
+                var aborted = isReadCommitted ? log.AbortedTransactions(from, end) : [];
+                var enumerator = new BatchEnumerator(slice, aborted);
+                if (isReadCommitted && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
                     // The segment was deleted meanwhile, together with its list of aborted transactions. The next read starts after it.
                     return null;
                 }
 
-                var acquired = partition.Acquire(
-                    member,
-                    from,
-                    walk.Batches(partition.Limits.OrdersByKey ? (header, position) => HashKeys(partition, slice, header, position) : null),
-                    maxRecords,
-                    isStrict,
-                    NowMs);
+                Action<RecordBatchHeader, int>? hashKeys = null;
+                if (partition.Limits.OrdersByKey)
+                {
+                    hashKeys = (header, position) => HashKeys(partition, slice, header, position);
+                }
+
+                var acquired = partition.Acquire(member, from, enumerator.Batches(hashKeys), maxRecords, isStrict, NowMs);
                 if (acquired.Count > 0)
                 {
-                    isHeld = true;
-                    return new ShareRead(
-                        walk.RecordsOf(acquired[0].First, acquired[^1].Last), acquired, acquired.Sum(range => range.Last - range.First + 1));
+                    isSliceHandedOver = true;
+                    var records = enumerator.RecordsOf(acquired[0].First, acquired[^1].Last);
+                    var recordCount = acquired.Sum(range => range.Last - range.First + 1);
+                    return new ShareRead(records, acquired, recordCount);
                 }
             }
             finally
             {
-                if (!isHeld)
+                if (!isSliceHandedOver)
                 {
                     slice.Dispose();
                 }
             }
 
-            if (partition.NextOffset(NowMs) <= from)
+            // Read again only if the partition has moved past these batches.
+            if (partition.NextOffset(NowMs) is { } nextOffset && nextOffset <= from)
             {
                 return null;
             }
@@ -241,7 +271,8 @@ internal sealed partial class SharedPartition : IDisposable
         // Other consumers may hold records in flight, and any record of the window may have to wait for its key.
         var inFlight = partition.EndOffset - from;
         var maxLocks = partition.Limits.MaxRecordLocks;
-        return inFlight + (partition.Limits.OrdersByKey ? maxLocks : Math.Min(maxRecords, maxLocks));
+        var newRecords = partition.Limits.OrdersByKey ? maxLocks : Math.Min(maxRecords, maxLocks);
+        return inFlight + newRecords;
     }
 
     /// <summary>Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.</summary>
@@ -257,13 +288,19 @@ internal sealed partial class SharedPartition : IDisposable
     /// <summary>Called after each change: persists the change, and sets the timer earlier if it would fire too late.</summary>
     private Task<ErrorCode> Follow()
     {
+        if (_partition is not { } partition)
+        {
+            return Task.FromResult(ErrorCode.None);
+        }
+
         // A timer that fires too early sets itself again. Scan the records in flight only if the timer could be late.
-        if (_partition is { RangeCount: > 0 } partition && (_timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0))
+        var mayTimerBeLate = _timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0;
+        if (partition.RangeCount > 0 && mayTimerBeLate)
         {
             SetTimer(partition, NowMs);
         }
 
-        return _partition?.HasChanges is true ? _writer.Write() : Task.FromResult(ErrorCode.None);
+        return partition.HasChanges ? _writer.Write() : Task.FromResult(ErrorCode.None);
     }
 
     private void SetTimer(SharePartition partition, long nowMs)
@@ -341,7 +378,12 @@ internal sealed partial class SharedPartition : IDisposable
             if (error != ErrorCode.None)
             {
                 // A missing state does not appear on a retry. Report it to the consumer, instead of asking the coordinator again at once.
-                End(error == ErrorCode.NotLeaderOrFollower && IsLeading ? ErrorCode.UnknownServerError : error);
+                if (error == ErrorCode.NotLeaderOrFollower && IsLeading)
+                {
+                    error = ErrorCode.UnknownServerError;
+                }
+
+                End(error);
                 return;
             }
 
@@ -379,8 +421,9 @@ internal sealed partial class SharedPartition : IDisposable
         const string ByDuration = "by_duration:";
         if (reset.StartsWith(ByDuration, StringComparison.Ordinal))
         {
-            var sinceMs = _broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds()
-                - (long)System.Xml.XmlConvert.ToTimeSpan(reset[ByDuration.Length..]).TotalMilliseconds;
+            var nowMs = _broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
+            var duration = System.Xml.XmlConvert.ToTimeSpan(reset[ByDuration.Length..]);
+            var sinceMs = nowMs - (long)duration.TotalMilliseconds;
             // The duration may reach back before 1970.
             var found = log.FindByTimestamp(Math.Max(0, sinceMs), Replica.HighWatermark);
             return found.IsFound ? found.Offset : Replica.HighWatermark;

@@ -84,9 +84,9 @@ public sealed class SharedPartitions
         }
     }
 
-    private void ForgetWhere(Func<SharedPartition, bool> isOver)
+    private void ForgetWhere(Func<SharedPartition, bool> isObsolete)
     {
-        foreach (var partition in _partitions.Values.Where(isOver))
+        foreach (var partition in _partitions.Values.Where(isObsolete))
         {
             Remove(partition, ErrorCode.NotLeaderOrFollower);
         }

@@ -38,18 +38,19 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     {
         get
         {
-            var known = _snapshot;
+            var snapshot = _snapshot;
             var configs = broker.Image.Configs;
-            if (!ReferenceEquals(known.Configs, configs))
+            if (!ReferenceEquals(snapshot.Configs, configs))
             {
-                _snapshot = known = new Snapshot(
-                    configs,
-                    [.. configs.Where(config => config.Key.Type == ConfigResourceType.ClientMetrics)
-                        .OrderBy(config => config.Key.Name, StringComparer.Ordinal)
-                        .Select(config => _parsed.GetValue(config.Value, settings => new MetricsSubscription(settings)))]);
+                var subscriptions = configs
+                    .Where(config => config.Key.Type == ConfigResourceType.ClientMetrics)
+                    .OrderBy(config => config.Key.Name, StringComparer.Ordinal)
+                    .Select(config => _parsed.GetValue(config.Value, settings => new MetricsSubscription(settings)));
+                snapshot = new Snapshot(configs, [.. subscriptions]);
+                _snapshot = snapshot;
             }
 
-            return known.Subscriptions;
+            return snapshot.Subscriptions;
         }
     }
 
@@ -57,22 +58,40 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     {
         var connection = context.Connection;
         var subscriptions = Subscriptions;
-        if (_clients.TryGetValue(connection, out var known) && known.InstanceId == instanceId && known.Subscriptions.SequenceEqual(subscriptions))
+        if (_clients.TryGetValue(connection, out var cached) && cached.InstanceId == instanceId && cached.Subscriptions.SequenceEqual(subscriptions))
         {
-            return known;
+            return cached;
         }
 
-        var names = new MetricsClient(
+        var identity = new MetricsClient(
             Uuid.ToText(instanceId), context.ClientId, connection.SoftwareName, connection.SoftwareVersion, connection.RemoteAddress,
             connection.RemotePort);
-        var selected = subscriptions.Where(subscription => Selects(subscription, names)).DefaultIfEmpty(MetricsSubscription.None).ToList();
-        var prefixes = selected.SelectMany(subscription => subscription.Metrics).Distinct().Order(StringComparer.Ordinal).ToList();
-        var asked = new AskedMetrics(
-            prefixes.Contains(MetricsSubscription.All) ? [MetricsSubscription.All] : prefixes, selected.Min(subscription => subscription.IntervalMs));
-        var id = Crc32C.Compute(Encoding.UTF8.GetBytes($"{names.InstanceId},{asked.IntervalMs},{string.Join(',', asked.Prefixes)}"));
-        var client = new Client(instanceId, names, subscriptions, asked, unchecked((int)id));
+        var metrics = MergeSubscriptions(subscriptions, identity);
+        var fingerprint = $"{identity.InstanceId},{metrics.IntervalMs},{string.Join(',', metrics.Prefixes)}";
+        var subscriptionId = unchecked((int)Crc32C.Compute(Encoding.UTF8.GetBytes(fingerprint)));
+        var client = new Client(instanceId, identity, subscriptions, metrics, subscriptionId);
         _clients.AddOrUpdate(connection, client);
         return client;
+    }
+
+    /// <summary>The metrics of all subscriptions that select the client, at the shortest of their intervals.</summary>
+    private AskedMetrics MergeSubscriptions(MetricsSubscription[] subscriptions, MetricsClient client)
+    {
+        var selected = subscriptions
+            .Where(subscription => Selects(subscription, client))
+            .DefaultIfEmpty(MetricsSubscription.None)
+            .ToList();
+        var prefixes = selected
+            .SelectMany(subscription => subscription.Metrics)
+            .Distinct()
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (prefixes.Contains(MetricsSubscription.All))
+        {
+            prefixes = [MetricsSubscription.All];
+        }
+
+        return new AskedMetrics(prefixes, selected.Min(subscription => subscription.IntervalMs));
     }
 
     private bool Selects(MetricsSubscription subscription, MetricsClient client)

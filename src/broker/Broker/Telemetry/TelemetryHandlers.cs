@@ -13,7 +13,8 @@ public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, Telem
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, GetTelemetrySubscriptionsRequest request)
     {
-        var client = clients.Of(context, request.ClientInstanceId == Guid.Empty ? Uuid.New(Random.Shared) : request.ClientInstanceId);
+        var instanceId = request.ClientInstanceId == Guid.Empty ? Uuid.New(Random.Shared) : request.ClientInstanceId;
+        var client = clients.Of(context, instanceId);
         return ResponseTo(new GetTelemetrySubscriptionsResponse
         {
             ClientInstanceId = client.InstanceId,
@@ -37,13 +38,16 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
 
     public override bool IsAdvertised => clients.HasSubscriptions;
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, PushTelemetryRequest request) =>
-        ResponseTo(new PushTelemetryResponse
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, PushTelemetryRequest request)
+    {
+        if (request.ClientInstanceId == Guid.Empty)
         {
-            ErrorCode = request.ClientInstanceId == Guid.Empty
-                ? ErrorCode.InvalidRequest
-                : Push(clients.Of(context, request.ClientInstanceId), request),
-        });
+            return ResponseTo(new PushTelemetryResponse { ErrorCode = ErrorCode.InvalidRequest });
+        }
+
+        var client = clients.Of(context, request.ClientInstanceId);
+        return ResponseTo(new PushTelemetryResponse { ErrorCode = Push(client, request) });
+    }
 
     private ErrorCode Push(TelemetryClients.Client client, PushTelemetryRequest request)
     {
@@ -58,7 +62,7 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
         }
 
         // Half of the interval, because clients spread their first push over 0.5 to 1.5 intervals.
-        if (!request.Terminating && client.PushedAt is { } last && broker.Time.GetElapsedTime(last).TotalMilliseconds < client.Asked.IntervalMs / 2)
+        if (!request.Terminating && client.PushedAt is { } lastPush && broker.Time.GetElapsedTime(lastPush).TotalMilliseconds < client.Asked.IntervalMs / 2)
         {
             return ErrorCode.ThrottlingQuotaExceeded;
         }
@@ -67,10 +71,22 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
         client.HasTerminated = request.Terminating;
         var codec = (CompressionCodec)request.CompressionType;
         var maxBytes = broker.Settings.GetInt("telemetry.max.bytes");
-        return !Compression.IsKnown(codec) ? ErrorCode.UnsupportedCompressionType
-            : request.Metrics.Length > maxBytes ? ErrorCode.TelemetryTooLarge
-            : request.Metrics.IsEmpty ? ErrorCode.None
-            : Deliver(client, codec, request.Metrics.Span, maxBytes);
+        if (!Compression.IsKnown(codec))
+        {
+            return ErrorCode.UnsupportedCompressionType;
+        }
+
+        if (request.Metrics.Length > maxBytes)
+        {
+            return ErrorCode.TelemetryTooLarge;
+        }
+
+        if (request.Metrics.IsEmpty)
+        {
+            return ErrorCode.None;
+        }
+
+        return Deliver(client, codec, request.Metrics.Span, maxBytes);
     }
 
     private ErrorCode Deliver(TelemetryClients.Client client, CompressionCodec codec, ReadOnlySpan<byte> metrics, int maxBytes)
@@ -88,9 +104,17 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
         var error = Compression.Decompress(codec, metrics, Math.Min(maxBytes, Compression.MaxDecompressedBound), out var output, out _);
         using (output)
         {
-            return error == ErrorCode.MessageTooLarge ? ErrorCode.TelemetryTooLarge
-                : output is not null && receiver.TryReceive(client.Names, client.Asked, output.Memory) ? ErrorCode.None
-                : ErrorCode.InvalidRecord;
+            if (error == ErrorCode.MessageTooLarge)
+            {
+                return ErrorCode.TelemetryTooLarge;
+            }
+
+            if (output is null || !receiver.TryReceive(client.Names, client.Asked, output.Memory))
+            {
+                return ErrorCode.InvalidRecord;
+            }
+
+            return ErrorCode.None;
         }
     }
 

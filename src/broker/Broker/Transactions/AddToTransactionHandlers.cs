@@ -30,21 +30,20 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
                 return new AddPartitionsToTxnResponse { ErrorCode = error };
             }
 
-            return new AddPartitionsToTxnResponse
-            {
-                ResultsByTransaction =
-                    [.. await Task.WhenAll(request.Transactions.Select(transaction => AddKnownAsync(transaction, context.ApiVersion)))]
-            };
+            var additions = request.Transactions.Select(transaction => AddKnownAsync(transaction, context.ApiVersion));
+            var results = await Task.WhenAll(additions);
+            return new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results] };
         }
 
-        var asked = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
+        var clientTransaction = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
         {
             TransactionalId = request.V3AndBelowTransactionalId,
             ProducerId = request.V3AndBelowProducerId,
             ProducerEpoch = request.V3AndBelowProducerEpoch,
             Topics = request.V3AndBelowTopics,
         };
-        var result = Reject(context, asked) ?? await RequestAsync(asked, context.ApiVersion);
+        var result = Reject(context, clientTransaction);
+        result ??= await RequestAsync(clientTransaction, context.ApiVersion);
         foreach (var partition in result.TopicResults.SelectMany(topic => topic.ResultsByPartition))
         {
             partition.PartitionErrorCode = TransactionRouting.ForVersion(partition.PartitionErrorCode, context.ApiVersion, ProducerFencedVersion);
@@ -55,25 +54,41 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
 
     /// <returns>Null if all partitions may be added. As in Kafka, one refused partition fails all the others.</returns>
     private AddPartitionsToTxnResponse.AddPartitionsToTxnResult? Reject(
-        RequestContext context, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked)
+        RequestContext context, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction)
     {
-        var rejection = context.Check(Operation.Write, Resource.TransactionalId(asked.TransactionalId));
+        var rejection = context.Check(Operation.Write, Resource.TransactionalId(transaction.TransactionalId));
         if (rejection != ErrorCode.None)
         {
-            return TransactionResponses.Of(asked, _ => rejection);
+            return TransactionResponses.Of(transaction, _ => rejection);
         }
 
-        ErrorCode ErrorOf(TopicPartition partition) =>
-            !context.Allows(Operation.Write, Resource.Topic(partition.Topic)) ? ErrorCode.TopicAuthorizationFailed
-            : TopicNames.IsInternal(partition.Topic) ? ErrorCode.TopicAuthorizationFailed
-            : ReadOnlyTopics.Rejects(broker.Image, partition.Topic) ? ReadOnlyTopics.Error
-            : IsKnown(partition) ? ErrorCode.None
-            : ErrorCode.UnknownTopicOrPartition;
+        var areAllValid = transaction.Topics.TrueForAll(topic => topic.Partitions.TrueForAll(
+            partition => ValidatePartition(context, new(topic.Name, partition)) == ErrorCode.None));
+        if (areAllValid)
+        {
+            return null;
+        }
 
-        return asked.Topics.Exists(topic => topic.Partitions.Exists(partition => ErrorOf(new(topic.Name, partition)) != ErrorCode.None))
-            ? TransactionResponses.Of(
-                asked, partition => ErrorOf(partition) is var error and not ErrorCode.None ? error : ErrorCode.OperationNotAttempted)
-            : null;
+        return TransactionResponses.Of(transaction, partition =>
+        {
+            var error = ValidatePartition(context, partition);
+            return error == ErrorCode.None ? ErrorCode.OperationNotAttempted : error;
+        });
+    }
+
+    private ErrorCode ValidatePartition(RequestContext context, TopicPartition partition)
+    {
+        if (!context.Allows(Operation.Write, Resource.Topic(partition.Topic)) || TopicNames.IsInternal(partition.Topic))
+        {
+            return ErrorCode.TopicAuthorizationFailed;
+        }
+
+        if (ReadOnlyTopics.Rejects(broker.Image, partition.Topic))
+        {
+            return ReadOnlyTopics.Error;
+        }
+
+        return IsKnown(partition) ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
     }
 
     /// <remarks>
@@ -81,20 +96,34 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
     /// the topic for a deleted one, and write no marker to it.
     /// </remarks>
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownAsync(
-        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version) =>
-        asked.VerifyOnly || asked.Topics.TrueForAll(topic => topic.Partitions.TrueForAll(partition => IsKnown(new(topic.Name, partition))))
-            ? await RequestAsync(asked, version)
-            : TransactionResponses.Of(asked, partition => IsKnown(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
+    {
+        if (transaction.VerifyOnly || AreAllPartitionsKnown(transaction))
+        {
+            return await RequestAsync(transaction, version);
+        }
+
+        return TransactionResponses.Of(
+            transaction,
+            partition => IsKnown(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
+    }
+
+    private bool AreAllPartitionsKnown(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction) =>
+        transaction.Topics.TrueForAll(
+            topic => topic.Partitions.TrueForAll(partition => IsKnown(new(topic.Name, partition))));
 
     private bool IsKnown(TopicPartition partition) => broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
 
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> RequestAsync(
-        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version)
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
     {
-        var result = await routing.RequestAsync(asked.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [asked] }, version);
-        return result.Response is AddPartitionsToTxnResponse response
-            ? response.ResultsByTransaction[0]
-            : TransactionResponses.Of(asked, _ => result.Error);
+        var result = await routing.RequestAsync(transaction.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, version);
+        if (result.Response is not AddPartitionsToTxnResponse response)
+        {
+            return TransactionResponses.Of(transaction, _ => result.Error);
+        }
+
+        return response.ResultsByTransaction[0];
     }
 }
 
@@ -109,25 +138,41 @@ public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRout
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddOffsetsToTxnRequest request)
     {
-        var error = !context.Allows(Operation.Write, Resource.TransactionalId(request.TransactionalId)) ? ErrorCode.TransactionalIdAuthorizationFailed
-            : !context.Allows(Operation.Read, Resource.Group(request.GroupId)) ? ErrorCode.GroupAuthorizationFailed
-            : broker.Image.FindTopic(TopicNames.ConsumerOffsets) is { } topic ? await AddAsync(request, topic.Partitions.Length)
-            : ErrorCode.CoordinatorNotAvailable;
+        var error = await AddAsync(context, request);
         return new AddOffsetsToTxnResponse { ErrorCode = TransactionRouting.ForVersion(error, context.ApiVersion, ProducerFencedVersion) };
     }
 
-    private async Task<ErrorCode> AddAsync(AddOffsetsToTxnRequest request, int partitionCount)
+    private async Task<ErrorCode> AddAsync(RequestContext context, AddOffsetsToTxnRequest request)
     {
-        var asked = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
+        if (!context.Allows(Operation.Write, Resource.TransactionalId(request.TransactionalId)))
+        {
+            return ErrorCode.TransactionalIdAuthorizationFailed;
+        }
+
+        if (!context.Allows(Operation.Read, Resource.Group(request.GroupId)))
+        {
+            return ErrorCode.GroupAuthorizationFailed;
+        }
+
+        if (broker.Image.FindTopic(TopicNames.ConsumerOffsets) is not { } offsetsTopic)
+        {
+            return ErrorCode.CoordinatorNotAvailable;
+        }
+
+        var partition = GroupCoordinator.PartitionFor(request.GroupId, offsetsTopic.Partitions.Length);
+        var transaction = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
         {
             TransactionalId = request.TransactionalId,
             ProducerId = request.ProducerId,
             ProducerEpoch = request.ProducerEpoch,
-            Topics = [new() { Name = TopicNames.ConsumerOffsets, Partitions = [GroupCoordinator.PartitionFor(request.GroupId, partitionCount)] }],
+            Topics = [new() { Name = TopicNames.ConsumerOffsets, Partitions = [partition] }],
         };
-        var result = await routing.RequestAsync(request.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [asked] }, LastClientVersion);
-        return result.Response is AddPartitionsToTxnResponse response
-            ? response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode
-            : result.Error;
+        var result = await routing.RequestAsync(request.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, LastClientVersion);
+        if (result.Response is not AddPartitionsToTxnResponse response)
+        {
+            return result.Error;
+        }
+
+        return response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode;
     }
 }

@@ -22,13 +22,17 @@ public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) :
             return new EndTxnResponse { ErrorCode = error };
         }
 
-        long? spare = null;
-        if (request.ProducerEpoch >= LastEpoch && await ids.TakeAsync(context.Connection.Closed) is (ErrorCode.None, var id))
+        long? spareProducerId = null;
+        if (request.ProducerEpoch >= LastEpoch)
         {
-            spare = id;
+            var allocation = await ids.TakeAsync(context.Connection.Closed);
+            if (allocation.Error == ErrorCode.None)
+            {
+                spareProducerId = allocation.Id;
+            }
         }
 
-        var result = await routing.RequestAsync(request.TransactionalId, request, context.ApiVersion, spare);
+        var result = await routing.RequestAsync(request.TransactionalId, request, context.ApiVersion, spareProducerId);
         var response = (EndTxnResponse?)result.Response ?? new EndTxnResponse { ErrorCode = result.Error };
         response.ErrorCode = TransactionRouting.ForVersion(response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;

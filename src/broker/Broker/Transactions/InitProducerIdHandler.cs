@@ -22,16 +22,21 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, InitProducerIdRequest request)
     {
-        if (request.TransactionalId is "" || (request.ProducerId < 0) != (request.ProducerEpoch < 0))
+        var hasProducerId = request.ProducerId >= 0;
+        var hasProducerEpoch = request.ProducerEpoch >= 0;
+        if (request.TransactionalId is "" || hasProducerId != hasProducerEpoch)
         {
             return Reject(ErrorCode.InvalidRequest);
         }
 
         if (request.TransactionalId is { } transactionalId)
         {
-            return context.Allows(Operation.Write, Resource.TransactionalId(transactionalId))
-                ? await InitiateAsync(context, transactionalId, request)
-                : Reject(ErrorCode.TransactionalIdAuthorizationFailed);
+            if (!context.Allows(Operation.Write, Resource.TransactionalId(transactionalId)))
+            {
+                return Reject(ErrorCode.TransactionalIdAuthorizationFailed);
+            }
+
+            return await InitiateAsync(context, transactionalId, request);
         }
 
         // A client that may write to some topic may do so without duplicates (KIP-679).
@@ -41,7 +46,12 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         }
 
         var (error, id) = await ids.TakeAsync(context.Connection.Closed);
-        return error == ErrorCode.None ? new InitProducerIdResponse { ProducerId = id, ProducerEpoch = 0 } : Reject(error);
+        if (error != ErrorCode.None)
+        {
+            return Reject(error);
+        }
+
+        return new InitProducerIdResponse { ProducerId = id, ProducerEpoch = 0 };
     }
 
     private async Task<InitProducerIdResponse> InitiateAsync(RequestContext context, string transactionalId, InitProducerIdRequest request)
@@ -53,8 +63,9 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         }
 
         // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It serves others without one.
-        var (error, spare) = await ids.TakeAsync(context.Connection.Closed);
-        var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, error == ErrorCode.None ? spare : null);
+        var allocation = await ids.TakeAsync(context.Connection.Closed);
+        long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
+        var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);
         var response = (InitProducerIdResponse?)result.Response ?? Reject(result.Error);
         response.ErrorCode = TransactionRouting.ForVersion(response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;

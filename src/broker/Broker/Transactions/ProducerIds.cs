@@ -22,8 +22,18 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         try
         {
             var needsBlock = _next == _end || MirrorIdentities.IsRetired(_next, broker.Image.NextProducerId);
-            var error = needsBlock ? await RefillAsync() : ErrorCode.None;
-            return (error, error == ErrorCode.None ? _next++ : -1);
+            if (needsBlock)
+            {
+                var error = await RefillAsync();
+                if (error != ErrorCode.None)
+                {
+                    return (error, -1);
+                }
+            }
+
+            var id = _next;
+            _next++;
+            return (ErrorCode.None, id);
         }
         finally
         {

@@ -17,8 +17,8 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
             return response;
         }
 
-        var asked = routing.Local.Select(partition => routing.RequestAsync(context, partition, request)).ToList();
-        foreach (var pending in asked)
+        var requests = routing.Local.Select(partition => routing.RequestAsync(context, partition, request)).ToList();
+        foreach (var pending in requests)
         {
             var result = await pending;
             if (result.Response is ListTransactionsResponse { ErrorCode: ErrorCode.None } listed)
@@ -47,11 +47,11 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
 public sealed class DescribeTransactionsHandler(TransactionRouting routing) : ApiHandler<DescribeTransactionsRequest>(
     ApiKey.DescribeTransactions, new(0, 0), [new(Operation.Describe, ResourceType.TransactionalId), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTransactionsRequest request) =>
-        new DescribeTransactionsResponse
-        {
-            TransactionStates = [.. await Task.WhenAll(request.TransactionalIds.Select(id => DescribeAsync(context, id)))]
-        };
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTransactionsRequest request)
+    {
+        var states = await Task.WhenAll(request.TransactionalIds.Select(id => DescribeAsync(context, id)));
+        return new DescribeTransactionsResponse { TransactionStates = [.. states] };
+    }
 
     private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeAsync(RequestContext context, string id)
     {
@@ -90,24 +90,26 @@ public sealed class DescribeProducersHandler(BrokerContext broker) : ApiHandler<
     private DescribeProducersResponse.PartitionResponse Describe(RequestContext context, TopicPartition partition)
     {
         var error = context.Check(Operation.Read, Resource.Topic(partition.Topic));
-        Replication.Replica? replica = null;
-        error = error == ErrorCode.None ? broker.FindLeader(partition, currentLeaderEpoch: -1, out replica) : error;
-        return new()
+        if (error != ErrorCode.None)
         {
-            PartitionIndex = partition.Partition,
-            ErrorCode = error,
-            ActiveProducers = error != ErrorCode.None ? [] :
-            [
-                .. replica!.Log.DescribeProducers().Select(producer => new DescribeProducersResponse.ProducerState
-                {
-                    ProducerId = producer.ProducerId,
-                    ProducerEpoch = producer.Epoch,
-                    LastSequence = producer.LastSequence,
-                    LastTimestamp = producer.LastTimestamp,
-                    CoordinatorEpoch = producer.CoordinatorEpoch,
-                    CurrentTxnStartOffset = producer.TransactionFirstOffset,
-                }),
-            ],
-        };
+            return new() { PartitionIndex = partition.Partition, ErrorCode = error };
+        }
+
+        error = broker.FindLeader(partition, currentLeaderEpoch: -1, out var replica);
+        if (error != ErrorCode.None)
+        {
+            return new() { PartitionIndex = partition.Partition, ErrorCode = error };
+        }
+
+        var producers = replica!.Log.DescribeProducers().Select(producer => new DescribeProducersResponse.ProducerState
+        {
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.Epoch,
+            LastSequence = producer.LastSequence,
+            LastTimestamp = producer.LastTimestamp,
+            CoordinatorEpoch = producer.CoordinatorEpoch,
+            CurrentTxnStartOffset = producer.TransactionFirstOffset,
+        });
+        return new() { PartitionIndex = partition.Partition, ActiveProducers = [.. producers] };
     }
 }

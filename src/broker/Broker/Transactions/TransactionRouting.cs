@@ -12,9 +12,15 @@ namespace Milena.Broker.Transactions;
 public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirectory coordinators)
 {
     /// <summary>Null while the transactions topic does not exist. Ids are hashed like group ids.</summary>
-    public TopicPartition? PartitionOf(string transactionalId) => broker.Image.FindTopic(TopicNames.TransactionState) is { } topic
-        ? new TopicPartition(topic.Name, GroupCoordinator.PartitionFor(transactionalId, topic.Partitions.Length))
-        : null;
+    public TopicPartition? PartitionOf(string transactionalId)
+    {
+        if (broker.Image.FindTopic(TopicNames.TransactionState) is not { } topic)
+        {
+            return null;
+        }
+
+        return new TopicPartition(topic.Name, GroupCoordinator.PartitionFor(transactionalId, topic.Partitions.Length));
+    }
 
     /// <summary>The partitions whose coordinators run on this broker.</summary>
     public IReadOnlyList<TopicPartition> Local => [.. coordinators.All.Where(partition => partition.Topic == TopicNames.TransactionState)];
@@ -22,11 +28,16 @@ public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirector
     /// <summary>Asks the coordinator of an id, if it runs on this broker.</summary>
     /// <param name="version">The request version that the coordinator should assume.</param>
     /// <param name="spareProducerId">An unused producer id, for requests that may need a new one.</param>
-    public Task<CoordinatorResult> RequestAsync(string transactionalId, IRequestMessage request, short version, long? spareProducerId = null) =>
-        PartitionOf(transactionalId) is { } partition
-            ? coordinators.RequestAsync(partition,
-                new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = spareProducerId })
-            : Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator));
+    public Task<CoordinatorResult> RequestAsync(string transactionalId, IRequestMessage request, short version, long? spareProducerId = null)
+    {
+        if (PartitionOf(transactionalId) is not { } partition)
+        {
+            return Task.FromResult(CoordinatorResult.Failed(ErrorCode.NotCoordinator));
+        }
+
+        var envelope = new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = spareProducerId };
+        return coordinators.RequestAsync(partition, envelope);
+    }
 
     public Task<CoordinatorResult> RequestAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
         coordinators.RequestAsync(partition, request, context.ApiVersion, "", "");

@@ -43,15 +43,26 @@ public sealed class TransactionVerification(
     /// <param name="produceVersion">The version of the Produce request.</param>
     public long? Find(Replica replica, in RecordBatchHeader header, short produceVersion)
     {
-        if (!header.IsTransactional || !header.HasProducerId || (produceVersion < AddingVersion && !Verifies))
+        if (!header.IsTransactional || !header.HasProducerId)
+        {
+            return Storage.Log.AnyTransaction;
+        }
+
+        if (produceVersion < AddingVersion && !Verifies)
         {
             return Storage.Log.AnyTransaction;
         }
 
         var (isOpen, entry) = replica.Log.TransactionOf(header.ProducerId, header.ProducerEpoch);
-        return isOpen || (_verified.TryGetValue((replica, header.ProducerId), out var known) && known == (header.ProducerEpoch, entry))
-            ? entry
-            : null;
+        if (isOpen)
+        {
+            return entry;
+        }
+
+        var isVerified = _verified.TryGetValue((replica, header.ProducerId), out var cached)
+            && cached.Epoch == header.ProducerEpoch
+            && cached.Entry == entry;
+        return isVerified ? entry : null;
     }
 
     /// <summary>Asks the coordinator about a batch for which <see cref="Find"/> knows nothing.</summary>
@@ -111,8 +122,19 @@ public sealed class TransactionVerification(
             await autoCreation.CreateAsync([TopicNames.TransactionState]);
         }
 
-        if (routing.PartitionOf(transactionalId) is not { } home
-            || broker.Image.FindTopic(home.Topic)?.Find(home.Partition) is not { Leader: >= 0 and var leader })
+        return await SendToCoordinatorAsync(transactionalId, request, cancellation);
+    }
+
+    private async ValueTask<ErrorCode> SendToCoordinatorAsync(
+        string transactionalId, AddPartitionsToTxnRequest request, CancellationToken cancellation)
+    {
+        if (routing.PartitionOf(transactionalId) is not { } statePartition)
+        {
+            return ErrorCode.CoordinatorNotAvailable;
+        }
+
+        var leader = broker.Image.FindTopic(statePartition.Topic)?.Find(statePartition.Partition)?.Leader ?? -1;
+        if (leader < 0)
         {
             return ErrorCode.CoordinatorNotAvailable;
         }
@@ -120,7 +142,7 @@ public sealed class TransactionVerification(
         if (leader == broker.BrokerId)
         {
             var result = await routing.RequestAsync(transactionalId, request, RequestVersion);
-            return result.Response is AddPartitionsToTxnResponse own ? ErrorOf(own) : result.Error;
+            return result.Response is AddPartitionsToTxnResponse response ? ErrorOf(response) : result.Error;
         }
 
         try
@@ -133,14 +155,24 @@ public sealed class TransactionVerification(
         }
     }
 
-    /// <summary>Whether the client may try the same again.</summary>
+    /// <summary>Whether the error is transient, so that the client may retry.</summary>
     public static bool MayPass(ErrorCode error) => error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
         or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
 
-    private static ErrorCode ForProducer(ErrorCode error, short produceVersion) => MayPass(error) ? ErrorCode.NotEnoughReplicas
-        : error == ErrorCode.ProducerFenced ? ErrorCode.InvalidProducerEpoch
-        : error == ErrorCode.TransactionAbortable && produceVersion < AbortableVersion ? ErrorCode.InvalidTxnState
-        : error;
+    private static ErrorCode ForProducer(ErrorCode error, short produceVersion)
+    {
+        if (MayPass(error))
+        {
+            return ErrorCode.NotEnoughReplicas;
+        }
+
+        return error switch
+        {
+            ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
+            ErrorCode.TransactionAbortable when produceVersion < AbortableVersion => ErrorCode.InvalidTxnState,
+            _ => error,
+        };
+    }
 
     private void Remember((Replica Replica, long ProducerId) key, (short Epoch, long Entry) entry)
     {
@@ -152,7 +184,18 @@ public sealed class TransactionVerification(
         _verified[key] = entry;
     }
 
-    private static ErrorCode ErrorOf(AddPartitionsToTxnResponse response) => response.ErrorCode != ErrorCode.None ? response.ErrorCode
-        : response.ResultsByTransaction is [{ TopicResults: [{ ResultsByPartition: [var partition] }] }] ? partition.PartitionErrorCode
-        : ErrorCode.CoordinatorNotAvailable;
+    private static ErrorCode ErrorOf(AddPartitionsToTxnResponse response)
+    {
+        if (response.ErrorCode != ErrorCode.None)
+        {
+            return response.ErrorCode;
+        }
+
+        if (response.ResultsByTransaction is [{ TopicResults: [{ ResultsByPartition: [var partition] }] }])
+        {
+            return partition.PartitionErrorCode;
+        }
+
+        return ErrorCode.CoordinatorNotAvailable;
+    }
 }

@@ -23,7 +23,11 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TxnOffsetCommitRequest request)
     {
         var error = context.Check(Operation.Write, Resource.TransactionalId(request.TransactionalId));
-        error = error == ErrorCode.None ? context.Check(Operation.Read, Resource.Group(request.GroupId)) : error;
+        if (error == ErrorCode.None)
+        {
+            error = context.Check(Operation.Read, Resource.Group(request.GroupId));
+        }
+
         if (error != ErrorCode.None)
         {
             return Respond(request, (_, _) => error);
@@ -36,10 +40,10 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         }
 
         var errors = new Dictionary<TopicPartition, ErrorCode>();
-        var known = ResolveTopics(context, request, errors);
-        if (known.Count > 0)
+        var resolvedTopics = ResolveTopics(context, request, errors);
+        if (resolvedTopics.Count > 0)
         {
-            await CommitAsync(context, request, known, errors);
+            await CommitAsync(context, request, resolvedTopics, errors);
         }
 
         return Respond(request, (topic, partition) => errors[new(topic, partition)]);
@@ -49,18 +53,20 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     private List<OffsetCommitRequest.OffsetCommitRequestTopic> ResolveTopics(
         RequestContext context, TxnOffsetCommitRequest request, Dictionary<TopicPartition, ErrorCode> errors)
     {
-        var known = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
+        var resolvedTopics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
         foreach (var topic in request.Topics)
         {
-            var found = broker.Image.FindTopic(topic.Name);
+            var topicImage = broker.Image.FindTopic(topic.Name);
             var error = context.Check(Operation.Read, Resource.Topic(topic.Name));
-            var committed = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = found?.Id ?? Guid.Empty };
+            var commitTopic = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topicImage?.Id ?? Guid.Empty };
+            // The result of the commit replaces this error for each partition that is forwarded.
+            var defaultError = error != ErrorCode.None ? error : ErrorCode.UnknownTopicOrPartition;
             foreach (var partition in topic.Partitions)
             {
-                errors[new(topic.Name, partition.PartitionIndex)] = error != ErrorCode.None ? error : ErrorCode.UnknownTopicOrPartition;
-                if (error == ErrorCode.None && found?.Find(partition.PartitionIndex) is not null)
+                errors[new(topic.Name, partition.PartitionIndex)] = defaultError;
+                if (error == ErrorCode.None && topicImage?.Find(partition.PartitionIndex) is not null)
                 {
-                    committed.Partitions.Add(new()
+                    commitTopic.Partitions.Add(new()
                     {
                         PartitionIndex = partition.PartitionIndex,
                         CommittedOffset = partition.CommittedOffset,
@@ -70,13 +76,13 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
                 }
             }
 
-            if (committed.Partitions.Count > 0)
+            if (commitTopic.Partitions.Count > 0)
             {
-                known.Add(committed);
+                resolvedTopics.Add(commitTopic);
             }
         }
 
-        return known;
+        return resolvedTopics;
     }
 
     private async Task CommitAsync(
@@ -95,9 +101,16 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         };
         var producer = new TransactionalProducer(request.ProducerId, request.ProducerEpoch);
         var (error, entry) = await VerifyAsync(context, request, producer);
-        var result = error == ErrorCode.None
-            ? await groups.RequestAsync(context, request.GroupId, commit, producer, entry)
-            : CoordinatorResult.Failed(error);
+        CoordinatorResult result;
+        if (error == ErrorCode.None)
+        {
+            result = await groups.RequestAsync(context, request.GroupId, commit, producer, entry);
+        }
+        else
+        {
+            result = CoordinatorResult.Failed(error);
+        }
+
         foreach (var topic in topics)
         {
             foreach (var partition in topic.Partitions)
@@ -106,7 +119,12 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
             }
         }
 
-        foreach (var topic in (result.Response as OffsetCommitResponse)?.Topics ?? [])
+        if (result.Response is not OffsetCommitResponse response)
+        {
+            return;
+        }
+
+        foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
@@ -126,13 +144,25 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
 
         // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which the broker adds partitions need
         // no entry: each transaction has its own epoch.
-        var adds = context.ApiVersion >= AddingVersion;
-        long? entry = adds ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
-        var error = await transactions.VerifyAsync(request.TransactionalId, partition, producer, adds, context.Connection.Closed);
-        return (TransactionVerification.MayPass(error) ? ErrorCode.CoordinatorLoadInProgress
-            : error == ErrorCode.ProducerFenced ? ErrorCode.InvalidProducerEpoch
-            : error == ErrorCode.TransactionAbortable && context.ApiVersion < AbortableVersion ? ErrorCode.InvalidTxnState
-            : error, entry);
+        var addsPartition = context.ApiVersion >= AddingVersion;
+        long? entry = addsPartition ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
+        var error = await transactions.VerifyAsync(request.TransactionalId, partition, producer, addsPartition, context.Connection.Closed);
+        return (ToClientError(error, context.ApiVersion), entry);
+    }
+
+    private static ErrorCode ToClientError(ErrorCode error, short version)
+    {
+        if (TransactionVerification.MayPass(error))
+        {
+            return ErrorCode.CoordinatorLoadInProgress;
+        }
+
+        return error switch
+        {
+            ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
+            ErrorCode.TransactionAbortable when version < AbortableVersion => ErrorCode.InvalidTxnState,
+            _ => error,
+        };
     }
 
     private static TxnOffsetCommitResponse Respond(TxnOffsetCommitRequest request, Func<string, int, ErrorCode> errorOf) => new()

@@ -13,28 +13,32 @@ namespace Milena.Broker.Transactions;
 public sealed class WriteTxnMarkersHandler(MarkerWriter writer) : GuardedApiHandler<WriteTxnMarkersRequest>(
     ApiKey.WriteTxnMarkers, new(1, 2), [new(Operation.ClusterAction, ResourceType.Cluster)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, WriteTxnMarkersRequest request) =>
-        new WriteTxnMarkersResponse { Markers = [.. await Task.WhenAll(request.Markers.Select(WriteAsync))] };
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, WriteTxnMarkersRequest request)
+    {
+        var results = await Task.WhenAll(request.Markers.Select(WriteAsync));
+        return new WriteTxnMarkersResponse { Markers = [.. results] };
+    }
 
     protected override IResponseMessage Reject(WriteTxnMarkersRequest request, short version, ErrorCode error) =>
         new WriteTxnMarkersResponse { Markers = request.Markers.ConvertAll(marker => Respond(marker, _ => error)) };
 
-    private async Task<WriteTxnMarkersResponse.WritableTxnMarkerResult> WriteAsync(WriteTxnMarkersRequest.WritableTxnMarker asked)
+    private async Task<WriteTxnMarkersResponse.WritableTxnMarkerResult> WriteAsync(WriteTxnMarkersRequest.WritableTxnMarker request)
     {
-        var producer = new TransactionalProducer(asked.ProducerId, asked.ProducerEpoch);
-        var marker = new EndTransactionMarker(asked.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort, asked.CoordinatorEpoch);
-        var partitions = asked.Topics.SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition)))
+        var producer = new TransactionalProducer(request.ProducerId, request.ProducerEpoch);
+        var type = request.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
+        var marker = new EndTransactionMarker(type, request.CoordinatorEpoch);
+        var partitions = request.Topics.SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition)))
             .Distinct()
             .ToList();
-        var errors = await Task.WhenAll(partitions.Select(partition => writer.WriteAsync(partition, producer, marker, asked.TransactionVersion)));
-        return Respond(asked, partition => errors[partitions.IndexOf(partition)]);
+        var errors = await Task.WhenAll(partitions.Select(partition => writer.WriteAsync(partition, producer, marker, request.TransactionVersion)));
+        return Respond(request, partition => errors[partitions.IndexOf(partition)]);
     }
 
     private static WriteTxnMarkersResponse.WritableTxnMarkerResult Respond(
-        WriteTxnMarkersRequest.WritableTxnMarker asked, Func<TopicPartition, ErrorCode> errorOf) => new()
+        WriteTxnMarkersRequest.WritableTxnMarker request, Func<TopicPartition, ErrorCode> errorOf) => new()
         {
-            ProducerId = asked.ProducerId,
-            Topics = asked.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
+            ProducerId = request.ProducerId,
+            Topics = request.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
             {
                 Name = topic.Name,
                 Partitions = topic.PartitionIndexes.ConvertAll(partition => new WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult

@@ -5,7 +5,10 @@ using Milena.Model;
 namespace Milena.Host;
 
 /// <summary>Finds mistyped keys among a user's settings for Akka.</summary>
-/// <remarks>Users may add dispatchers, serializers and deployments under names of their own, so a key that is near to none is no mistake.</remarks>
+/// <remarks>
+/// Only a key that resembles a known one is reported: users may add dispatchers, serializers and deployments under
+/// names of their own.
+/// </remarks>
 internal static class AkkaKeys
 {
     public static IEnumerable<string> Check(Config given)
@@ -24,11 +27,25 @@ internal static class AkkaKeys
             select KnownKeys.Describe(key, nearest);
     }
 
-    private static IEnumerable<string> KeysOf(Config config) => config.IsEmpty
-        ? []
-        : KeysOf(config.Root, "").Concat(config.Fallback is { } fallback ? KeysOf(fallback) : []);
+    private static IEnumerable<string> KeysOf(Config config)
+    {
+        if (config.IsEmpty)
+        {
+            return [];
+        }
 
-    private static IEnumerable<string> KeysOf(HoconValue value, string path) => value.IsObject()
-        ? value.GetObject().Items.SelectMany(item => KeysOf(item.Value, path.Length == 0 ? item.Key : $"{path}.{item.Key}"))
-        : [path];
+        var keys = ListLeafPaths(config.Root, "");
+        return config.Fallback is { } fallback ? keys.Concat(KeysOf(fallback)) : keys;
+    }
+
+    private static IEnumerable<string> ListLeafPaths(HoconValue value, string path)
+    {
+        if (!value.IsObject())
+        {
+            return [path];
+        }
+
+        var prefix = path.Length == 0 ? "" : $"{path}.";
+        return value.GetObject().Items.SelectMany(item => ListLeafPaths(item.Value, prefix + item.Key));
+    }
 }

@@ -18,7 +18,7 @@ public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
 /// <remarks>
 /// Akka's remoting reports an absent node several times a second. The node logs an absent broker itself, so those messages go to the debug level.
 /// This actor has an ordinary mailbox, because Akka's logger mailbox prints its remaining messages at shutdown on standard output, which is reserved
-/// for the greeting.
+/// for the startup banner.
 /// </remarks>
 public sealed class AkkaLogger : ReceiveActor
 {
@@ -38,22 +38,31 @@ public sealed class AkkaLogger : ReceiveActor
 
     private static bool IsRemoting(Type type) => type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
 
-    /// <summary>Settings name the host's loggers after the node.</summary>
+    /// <summary>The actor's namespace, with the host's part replaced by the category that log settings use.</summary>
     private static string CategoryOf(Type actor) =>
         actor.Namespace!.Replace(typeof(AkkaLogger).Namespace!, NodeLog.Category, StringComparison.Ordinal);
 
+    private static bool IsRemotingEvent(LogEvent entry)
+    {
+        if (IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase))
+        {
+            return true;
+        }
+
+        return entry.Cause is { } cause && IsRemoting(cause.GetType());
+    }
+
     private void Write(LogEvent entry)
     {
-        var isOurs = entry.LogClass.FullName?.StartsWith("Milena.", StringComparison.Ordinal) == true;
-        var isRemoting = IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase)
-            || (entry.Cause is { } cause && IsRemoting(cause.GetType()));
-        var logger = _logs.CreateLogger(isOurs ? CategoryOf(entry.LogClass) : "Akka");
+        var isFromMilena = entry.LogClass.FullName?.StartsWith("Milena.", StringComparison.Ordinal) == true;
+        var category = isFromMilena ? CategoryOf(entry.LogClass) : "Akka";
+        var logger = _logs.CreateLogger(category);
         var level = entry.LogLevel() switch
         {
             // A disk failure is logged elsewhere, once for its whole directory.
-            AkkaLevel.ErrorLevel => isRemoting || entry.Cause is LogIOException ? Level.Debug : Level.Error,
-            AkkaLevel.WarningLevel => isOurs ? Level.Warning : Level.Debug,
-            AkkaLevel.InfoLevel => isOurs ? Level.Information : Level.Debug,
+            AkkaLevel.ErrorLevel when !IsRemotingEvent(entry) && entry.Cause is not LogIOException => Level.Error,
+            AkkaLevel.WarningLevel when isFromMilena => Level.Warning,
+            AkkaLevel.InfoLevel when isFromMilena => Level.Information,
             _ => Level.Debug,
         };
         if (logger.IsEnabled(level))

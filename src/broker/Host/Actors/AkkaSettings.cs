@@ -71,11 +71,11 @@ internal static class AkkaSettings
 
     private static Config Lengthened(Config builtIn, FailureTimeouts timeouts)
     {
-        var lines = SilenceTimeouts.Select(path => Line(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
-            .Concat(ResponseTimeouts.Select(path => Line(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
-            .Append(Line("akka.cluster.failure-detector.heartbeat-interval", timeouts.HeartbeatInterval));
+        var lines = SilenceTimeouts.Select(path => FormatSetting(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
+            .Concat(ResponseTimeouts.Select(path => FormatSetting(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
+            .Append(FormatSetting("akka.cluster.failure-detector.heartbeat-interval", timeouts.HeartbeatInterval));
         return ConfigurationFactory.ParseString(string.Join('\n', lines));
 
-        static string Line(string path, TimeSpan time) => $"{path} = {(long)time.TotalMilliseconds}ms";
+        static string FormatSetting(string path, TimeSpan time) => $"{path} = {(long)time.TotalMilliseconds}ms";
     }
 }

@@ -15,8 +15,14 @@ public sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites pr
 
         public override void Execute(IRunnable run)
         {
-            if (EventLoop.OfThread is { } loop) loop.Queue(run);
-            else _pool.Queue(run);
+            if (EventLoop.OfThread is { } loop)
+            {
+                loop.Queue(run);
+            }
+            else
+            {
+                _pool.Queue(run);
+            }
         }
 
         public override void Shutdown()

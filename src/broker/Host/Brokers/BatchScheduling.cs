@@ -25,7 +25,7 @@ internal static partial class BatchScheduling
             return;
         }
 
-        // A thread may start another one before its own turn, so look again until none is left.
+        // A thread may start another one before its own policy is changed, so repeat until nothing changes.
         bool hasChanged;
         do
         {
@@ -33,8 +33,14 @@ internal static partial class BatchScheduling
             foreach (var path in Directory.EnumerateDirectories(OwnThreads))
             {
                 var thread = int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture);
+                if (GetPolicy(thread) != Usual)
+                {
+                    continue;
+                }
+
                 var priority = 0;
-                hasChanged |= GetPolicy(thread) == Usual && SetPolicy(thread, Batch, in priority) == 0;
+                var result = SetPolicy(thread, Batch, in priority);
+                hasChanged |= result == 0;
             }
         }
         while (hasChanged);

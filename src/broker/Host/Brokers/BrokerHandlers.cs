@@ -35,12 +35,10 @@ internal static class BrokerHandlers
         var transactions = new TransactionRouting(context, coordinators);
         var producerIds = new ProducerIds(context);
         var verification = new TransactionVerification(context, transactions, requests, autoCreation);
-        var shareStates = new ShareStates(
-            context.BrokerId, context.Metadata, coordinators, requests,
-            async () => (await autoCreation.CreateAsync([TopicNames.ShareGroupState]))[TopicNames.ShareGroupState]);
-        var shared = new SharedPartitions(context, shareStates, new DeadLetters(context, requests));
-        var shareRequests = new ShareRequests(context, shared);
-        var shareSessions = new ShareSessions(shared, context.Settings.GetInt("group.share.max.share.sessions"));
+        var shareStates = new ShareStates(context.BrokerId, context.Metadata, coordinators, requests, CreateShareStateTopicAsync);
+        var sharedPartitions = new SharedPartitions(context, shareStates, new DeadLetters(context, requests));
+        var shareRequests = new ShareRequests(context, sharedPartitions);
+        var shareSessions = new ShareSessions(sharedPartitions, context.Settings.GetInt("group.share.max.share.sessions"));
         var telemetry = new TelemetryClients(context);
         var fetches = new FetchHandler(context, FetchSessions.Of(context, configuration.Limits.Gather));
         RequestDispatcher? dispatcher = null;
@@ -129,5 +127,11 @@ internal static class BrokerHandlers
         audit,
         new ServiceErrors(context.Logs.CreateLogger("Milena.Security")));
         return dispatcher;
+
+        async Task<ErrorCode> CreateShareStateTopicAsync()
+        {
+            var errorByTopic = await autoCreation.CreateAsync([TopicNames.ShareGroupState]);
+            return errorByTopic[TopicNames.ShareGroupState];
+        }
     }
 }

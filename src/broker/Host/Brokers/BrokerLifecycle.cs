@@ -87,7 +87,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <exception cref="StartupException">The controller refuses this broker for a permanent reason.</exception>
     public async Task RegisterAsync(BrokerRegistrationRequest request, CancellationToken cancel)
     {
-        for (var pause = MinBackoff; ; pause = pause * 2 < Pause ? pause * 2 : Pause)
+        var backoff = MinBackoff;
+        while (true)
         {
             if (await TryRequestAsync<BrokerRegistrationResponse>(request) is { } response)
             {
@@ -106,7 +107,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(pause, _time, cancel);
+            await Task.Delay(backoff, _time, cancel);
+            backoff = backoff * 2 < Pause ? backoff * 2 : Pause;
         }
     }
 
@@ -135,16 +137,16 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// </summary>
     public Task<bool> LeaveToOthersAsync(TimeSpan timeout)
     {
-        var alone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _metadata.Observe(change => Check(change.Image));
-        Check(_metadata.Current);
-        return QueryUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, alone.Task);
+        var noOtherBroker = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _metadata.Observe(change => SignalIfLastBroker(change.Image));
+        SignalIfLastBroker(_metadata.Current);
+        return QueryUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, noOtherBroker.Task);
 
-        void Check(MetadataImage image)
+        void SignalIfLastBroker(MetadataImage image)
         {
             if (!image.Brokers.Values.Any(broker => broker.Id != _brokerId && broker is { Fenced: false, InControlledShutdown: false }))
             {
-                alone.TrySetResult();
+                noOtherBroker.TrySetResult();
             }
         }
     }
@@ -152,27 +154,41 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
     public Task<bool> ReturnAsync(TimeSpan timeout) => QueryUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
 
-    /// <param name="inVain">Completes when further requests are pointless.</param>
-    private async Task<bool> QueryUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task inVain)
+    /// <param name="abandon">Completes when further requests are pointless.</param>
+    private async Task<bool> QueryUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task abandon)
     {
-        var began = _time.GetTimestamp();
-        while (Epoch >= 0 && !inVain.IsCompleted && timeout - _time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+        var startedAt = _time.GetTimestamp();
+        while (Epoch >= 0 && !abandon.IsCompleted)
         {
-            var beat = new BrokerHeartbeatRequest
+            var remaining = timeout - _time.GetElapsedTime(startedAt);
+            if (remaining <= TimeSpan.Zero)
+            {
+                break;
+            }
+
+            var heartbeat = new BrokerHeartbeatRequest
             {
                 BrokerId = _brokerId,
                 BrokerEpoch = Epoch,
                 CurrentMetadataOffset = _metadata.Current.Offset,
                 WantShutDown = wantShutDown
             };
-            var result = TryRequestAsync<BrokerHeartbeatResponse>(beat, left < RequestTimeout ? left : RequestTimeout);
-            if (await Task.WhenAny(result, inVain) == result && await result is { } response
-                && (response.ErrorCode != ErrorCode.None || isDone(response)))
+            var pending = TryRequestAsync<BrokerHeartbeatResponse>(heartbeat, CapAtRequestTimeout(remaining));
+            var firstCompleted = await Task.WhenAny(pending, abandon);
+            if (firstCompleted == pending && await pending is { } response)
             {
-                return response.ErrorCode == ErrorCode.None;
+                if (response.ErrorCode != ErrorCode.None)
+                {
+                    return false;
+                }
+
+                if (isDone(response))
+                {
+                    return true;
+                }
             }
 
-            await Task.WhenAny(Task.Delay(Pause, _time), inVain);
+            await Task.WhenAny(Task.Delay(Pause, _time), abandon);
         }
 
         return false;
@@ -217,8 +233,9 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
         var offline = _offlineDirectories();
         var cordoned = _cordonedDirectories(image);
-        var left = NextReportTimeout([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]);
-        if (left <= TimeSpan.Zero)
+        var unreported = offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId));
+        var timeout = NextReportTimeout([.. unreported]);
+        if (timeout <= TimeSpan.Zero)
         {
             return;
         }
@@ -233,7 +250,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             }
         }
 
-        var beat = new BrokerHeartbeatRequest
+        var heartbeat = new BrokerHeartbeatRequest
         {
             BrokerId = _brokerId,
             BrokerEpoch = Epoch,
@@ -241,11 +258,10 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             OfflineLogDirs = [.. offline.Select(directory => directory.Identity.DirectoryId)],
             CordonedLogDirs = [.. cordoned],
         };
-        if (await TryRequestAsync<BrokerHeartbeatResponse>(beat, left).WaitAsync(
-            _stopping.Token) is not { ErrorCode: ErrorCode.None, IsFenced: false })
+        var response = await TryRequestAsync<BrokerHeartbeatResponse>(heartbeat, timeout).WaitAsync(_stopping.Token);
+        if (response is not { ErrorCode: ErrorCode.None, IsFenced: false })
         {
-            await Task.Delay(Pause, _time, _stopping.Token);
-            _changes.Writer.TryWrite(true);
+            await ScheduleCheckAfterBackoffAsync();
         }
     }
 
@@ -256,22 +272,33 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             return;
         }
 
-        BrokerEndPoint[] wanted = [.. listeners, .. self.EndPoints.Where(point => point.ListenerName == BrokerEndPoint.ClusterListener)];
-        if (!wanted.ToHashSet().SetEquals(self.EndPoints)
-            && await TryRequestAsync<BrokerRegistrationResponse>(RegisterBrokerDecision.Amendment(self, _clusterId, wanted)).WaitAsync(
-                _stopping.Token)
-                is not { ErrorCode: ErrorCode.None })
+        var clusterEndPoints = self.EndPoints.Where(endPoint => endPoint.ListenerName == BrokerEndPoint.ClusterListener);
+        BrokerEndPoint[] endPoints = [.. listeners, .. clusterEndPoints];
+        if (endPoints.ToHashSet().SetEquals(self.EndPoints))
         {
-            await Task.Delay(Pause, _time, _stopping.Token);
-            _changes.Writer.TryWrite(true);
+            return;
+        }
+
+        var amendment = RegisterBrokerDecision.Amendment(self, _clusterId, endPoints);
+        var response = await TryRequestAsync<BrokerRegistrationResponse>(amendment).WaitAsync(_stopping.Token);
+        if (response is not { ErrorCode: ErrorCode.None })
+        {
+            await ScheduleCheckAfterBackoffAsync();
         }
     }
 
+    private async Task ScheduleCheckAfterBackoffAsync()
+    {
+        await Task.Delay(Pause, _time, _stopping.Token);
+        _changes.Writer.TryWrite(true);
+    }
+
     /// <summary>
-    /// How long the next request to the controller may take. Partitions in a failed directory get no new leader until the controller knows of the
+    /// Notes when each directory failed. Partitions in a failed directory get no new leader until the controller knows of the
     /// failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
     /// </summary>
     /// <param name="unreported">The failed directories that the controller still lists as online.</param>
+    /// <returns>How long the next request to the controller may take.</returns>
     private TimeSpan NextReportTimeout(IReadOnlyList<LogDirectory> unreported)
     {
         foreach (var reported in _unreported.Keys.Except(unreported).ToList())
@@ -290,18 +317,20 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             return RequestTimeout;
         }
 
-        var (first, since) = _unreported.MinBy(pair => pair.Value);
-        var left = _reportTimeout - _time.GetElapsedTime(since, now);
-        if (left <= TimeSpan.Zero)
+        var (oldestFailure, since) = _unreported.MinBy(pair => pair.Value);
+        var remaining = _reportTimeout - _time.GetElapsedTime(since, now);
+        if (remaining <= TimeSpan.Zero)
         {
             _failed(
-                $"The disk under {first.FullPath} failed, and the controller could not be notified within {_reportTimeout.TotalMilliseconds:0} ms "
+                $"The disk under {oldestFailure.FullPath} failed, and the controller could not be notified within {_reportTimeout.TotalMilliseconds:0} ms "
                     + "(log.dir.failure.timeout.ms): until it knows, "
                     + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.");
         }
 
-        return left < RequestTimeout ? left : RequestTimeout;
+        return CapAtRequestTimeout(remaining);
     }
+
+    private TimeSpan CapAtRequestTimeout(TimeSpan timeout) => timeout < RequestTimeout ? timeout : RequestTimeout;
 
     /// <returns>Null if there was no response, for a reason that may be temporary.</returns>
     private async Task<TResponse?> TryRequestAsync<TResponse>(IRequestMessage request, TimeSpan? timeout = null)

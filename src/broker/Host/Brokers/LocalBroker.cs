@@ -117,9 +117,20 @@ public sealed class LocalBroker : IClusterAccess
     /// <summary>The listeners' names and the ports that they really have.</summary>
     public IReadOnlyList<(Listener Listener, int Port)> Bound => _ports?.Listeners?.Bound ?? [];
 
-    /// <summary>When the certificates of the listeners expire. That between nodes has the name <c>cluster</c>.</summary>
-    public IEnumerable<(string Listener, DateTimeOffset End)> CertificateEnds =>
-        [.. _ports?.Listeners?.CertificateEnds ?? [], .. _bootstrap.Tls is { } tls ? new[] { ("cluster", tls.CertificateEnd) } : []];
+    /// <summary>When the listeners' certificates expire. The inter-node listener is named <c>cluster</c>.</summary>
+    public IEnumerable<(string Listener, DateTimeOffset End)> CertificateEnds
+    {
+        get
+        {
+            List<(string, DateTimeOffset)> expirations = [.. _ports?.Listeners?.CertificateEnds ?? []];
+            if (_bootstrap.Tls is { } tls)
+            {
+                expirations.Add(("cluster", tls.CertificateEnd));
+            }
+
+            return expirations;
+        }
+    }
 
     internal NodeHttp Http { get; }
 
@@ -149,13 +160,19 @@ public sealed class LocalBroker : IClusterAccess
     {
         var isService = requester.Principal.Type == Principal.ServiceType;
         // A service needs no host in its login: it connects from this node, whose address other brokers see.
-        var transport = new InProcessTransport(InProcess, _security?.As(isService ? requester.Principal.ToString() : requester.ToString()))
+        var login = isService ? requester.Principal.ToString() : requester.ToString();
+
+        // The client must stay on this node if other brokers would give it this node's rights.
+        string? localOnlyReason = null;
+        if (Authorizer != AllowAllAuthorizer.Instance && !isService && _security is not { SpeaksForOthers: true })
+        {
+            localOnlyReason = "this node cannot act for its users at other brokers, since these do not let it authenticate by SCRAM or PLAIN";
+        }
+
+        var transport = new InProcessTransport(InProcess, _security?.As(login))
         {
             Client = requester,
-            // The client must stay on this node if other brokers would give it this node's rights.
-            LocalOnlyReason = Authorizer != AllowAllAuthorizer.Instance && !isService && _security is not { SpeaksForOthers: true }
-                ? "this node cannot act for its users at other brokers, since these do not let it authenticate by SCRAM or PLAIN"
-                : null,
+            LocalOnlyReason = localOnlyReason,
         };
         return (transport, InProcessAddress);
     }
@@ -172,33 +189,17 @@ public sealed class LocalBroker : IClusterAccess
         var configuration = node.Configuration;
         var kafka = configuration.Kafka;
         var directories = _bootstrap.Directories;
-        var tierStore = configuration.Tier is { } tier
-            ? new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log)
-            : null;
+        var tierStore = CreateTierStoreService(node);
         var mirroring = new MirrorFollowers(Replicas, Metadata, node.Logs);
-        var broker = new BrokerContext(NodeId, ClusterId, kafka, _configs, Metadata, Controller, Replicas, _recordTime, node.Logs)
-        {
-            Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
-            UserGroups = _ldap?.Groups,
-            LeftTierStore = () => tierStore?.Left,
-            TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
-            LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
-            ClientMetrics = _clientMetrics,
-            MirrorSupervisors = node.Find<IMirrorSupervisors>(),
-            MirrorProgress = mirroring,
-            SourceOffsets = node.Find<ISourceOffsets>(),
-            ListenersError = (image, askedAt) => _ports!.Listeners!.Validate(image, askedAt),
-        };
+        var broker = CreateBrokerContext(node, tierStore, mirroring);
 
         var coordinators = Coordinators;
         var requests = new BrokerRequests(Replicas, _leaders);
-        var topics = new TopicAutoCreation(broker);
-        var shares = new ShareStates(
-            NodeId, Metadata, coordinators, requests,
-            async () => (await topics.CreateAsync([Model.TopicNames.ShareGroupState]))[Model.TopicNames.ShareGroupState]);
+        var shares = CreateShareStates(broker, requests);
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
-        var ports = _ports = new KafkaPortsService(
+        var ports = new KafkaPortsService(
             configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time, node.Log);
+        _ports = ports;
         Replicas.DiskSpace.Measured += new Ballast(node.Log).AdjustTo;
         var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _terminator);
         var membership = new MembershipService(_bootstrap, _metadata, Replicas.Contact, node.Time, _terminator);
@@ -246,6 +247,45 @@ public sealed class LocalBroker : IClusterAccess
             new TierMetrics(Replicas.Tiers, Metadata),
             _clientMetrics!,
         ];
+    }
+
+    private TierStoreService? CreateTierStoreService(NodeContext node)
+    {
+        if (node.Configuration.Tier is not { } tier)
+        {
+            return null;
+        }
+
+        var directories = _bootstrap.Directories;
+        return new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log);
+    }
+
+    private BrokerContext CreateBrokerContext(NodeContext node, TierStoreService? tierStore, MirrorFollowers mirroring)
+    {
+        var kafka = node.Configuration.Kafka;
+        return new(NodeId, ClusterId, kafka, _configs, Metadata, Controller, Replicas, _recordTime, node.Logs)
+        {
+            Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
+            UserGroups = _ldap?.Groups,
+            LeftTierStore = () => tierStore?.Left,
+            TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
+            LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
+            ClientMetrics = _clientMetrics,
+            MirrorSupervisors = node.Find<IMirrorSupervisors>(),
+            MirrorProgress = mirroring,
+            SourceOffsets = node.Find<ISourceOffsets>(),
+            ListenersError = (image, listenerName) => _ports!.Listeners!.Validate(image, listenerName),
+        };
+    }
+
+    private ShareStates CreateShareStates(BrokerContext broker, BrokerRequests requests)
+    {
+        var autoCreation = new TopicAutoCreation(broker);
+        return new ShareStates(NodeId, Metadata, Coordinators, requests, async () =>
+        {
+            var errorByTopic = await autoCreation.CreateAsync([Model.TopicNames.ShareGroupState]);
+            return errorByTopic[Model.TopicNames.ShareGroupState];
+        });
     }
 
     /// <summary>A method of its own, so that a node without an audit does not load the client.</summary>
