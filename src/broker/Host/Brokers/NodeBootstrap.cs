@@ -14,7 +14,7 @@ namespace Milena.Host;
 /// <summary>
 /// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and its directories.
 /// </summary>
-/// <remarks>The node's services end what is in here. <see cref="DisposeAsync"/> is for a node that fails before it has services.</remarks>
+/// <remarks>The node's services release these resources. <see cref="DisposeAsync"/> is for a node that fails before it has services.</remarks>
 /// <param name="WasEmpty">Its directories held no data.</param>
 internal sealed record NodeBootstrap(
     NodeConfiguration Configuration, ActorSystem System, TcpQuorumTransport Transport, LocalNodeIdentity Self, ClusterIdentity Identity,
@@ -69,9 +69,9 @@ internal sealed record NodeBootstrap(
         var system = await CreateSystemAsync(configuration, tls, transport, logs);
         try
         {
-            var self = new LocalNodeIdentity(
-                configuration.NodeId,
-                new QuorumEndpoint(VoterList.EndpointName, (configuration.QuorumListen ?? configuration.ClusterListen).Host, (ushort)transport.Port));
+            var quorumHost = (configuration.QuorumListen ?? configuration.ClusterListen).Host;
+            var quorumEndpoint = new QuorumEndpoint(VoterList.EndpointName, quorumHost, (ushort)transport.Port);
+            var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint);
             system.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
             var bootstrap = new ClusterBootstrap(
                 system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId, PhysicalDisk.Instance, time, logger);
@@ -113,18 +113,23 @@ internal sealed record NodeBootstrap(
         {
             var settings = AkkaSettings.Of(configuration);
             var setup = BootstrapSetup.Create().WithConfig(settings).And(new NodeLogsSetup(logs));
+            if (tls is not null)
+            {
+                setup = setup.And(tls.Akka);
+            }
+
             // ActorSystem.Create would first load 4 MB of XML libraries to read an App.config, and then ignore it.
-            var system = new ActorSystemImpl(NodeAddress.SystemName, settings, tls is null ? setup : setup.And(tls.Akka));
+            var system = new ActorSystemImpl(NodeAddress.SystemName, settings, setup);
             system.Start();
             return system;
         }
         catch (Exception e)
         {
             await transport.DisposeAsync();
-            if (SocketErrorIn(e) is { } socket)
+            if (SocketErrorIn(e) is { } socketError)
             {
                 throw new StartupException(
-                    $"Cannot listen for other nodes on {configuration.ClusterListen}: {socket.Message.TrimEnd('.')}. Stop what listens there, "
+                    $"Cannot listen for other nodes on {configuration.ClusterListen}: {socketError.Message.TrimEnd('.')}. Stop what listens there, "
                         + "or choose another address with --cluster-listen.");
             }
 
@@ -133,6 +138,16 @@ internal sealed record NodeBootstrap(
     }
 
     /// <summary>Finds a socket error, which Akka wraps several times in exceptions of different types.</summary>
-    private static SocketException? SocketErrorIn(Exception? error) =>
-        error as SocketException ?? (error is null ? null : SocketErrorIn(error.InnerException));
+    private static SocketException? SocketErrorIn(Exception? error)
+    {
+        for (var cause = error; cause is not null; cause = cause.InnerException)
+        {
+            if (cause is SocketException socketError)
+            {
+                return socketError;
+            }
+        }
+
+        return null;
+    }
 }

@@ -33,22 +33,20 @@ public static class NodeRun
         using var telemetry = TelemetryExport.Start(configuration);
         using var logs = new StandardErrorLogs(configuration.Logging.Level, TimeProvider.System, configuration.Logging.Format, telemetry?.Logs);
         configuration.Logging.ApplyTo(logs.Levels);
-        using var failure = telemetry is null ? null : new ExportFailureListener(logs.CreateLogger(NodeLog.Category));
+        using var exportFailureListener = telemetry is null ? null : new ExportFailureListener(logs.CreateLogger(NodeLog.Category));
         try
         {
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            void Stop(PosixSignalContext signal)
+            void OnStopSignal(PosixSignalContext signal)
             {
                 signal.Cancel = true;
                 stop.Cancel();
             }
 
-            using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
-            using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+            using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
+            using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
             using var descriptors = new DescriptorGuard(logs.CreateLogger(NodeLog.Category), stop.Token);
-            await using var health = configuration.MetricsListen is { } metrics
-                ? await HealthEndpoints.StartAsync(metrics, configuration.Http.AllowedHosts, logs)
-                : null;
+            await using var health = await StartHealthEndpointsAsync(configuration, logs);
             var starter = new NodeStarter(configuration, logs);
             while (true)
             {
@@ -57,26 +55,22 @@ public static class NodeRun
                 await using var node = await starter.StartNodeAsync(stop.Token);
                 health?.Node = node.Health;
                 health?.Metrics = node.Metrics;
-                using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);
-                var isFirst = !hasServed;
-                hasServed |= !node.Ended.IsCompleted;
-                await using var guest = node.Ended.IsCompleted
-                    ? null
-                    : await serve(new Served(node, configuration, health?.Address, isFirst), stop.Token);
+                using var metricsExport = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);
+                await using var attachment = await ServeIfRunningAsync(node, health, stop.Token);
                 var stopped = Task.Delay(Timeout.Infinite, stop.Token);
                 if (await Task.WhenAny(stopped, node.Ended) == stopped)
                 {
                     return ExitCodes.Success;
                 }
 
-                var end = await node.Ended;
-                if (!end.StartAgain)
+                var exit = await node.Ended;
+                if (!exit.StartAgain)
                 {
-                    await SayLastAsync(end.Reason);
-                    return end.IsMisconfigured ? ExitCodes.Usage : ExitCodes.Failure;
+                    await ReportExitReasonAsync(exit.Reason);
+                    return exit.IsMisconfigured ? ExitCodes.Usage : ExitCodes.Failure;
                 }
 
-                NodeLog.StartsAgain(logs.CreateLogger(NodeLog.Category), end.Reason);
+                NodeLog.StartsAgain(logs.CreateLogger(NodeLog.Category), exit.Reason);
             }
         }
         catch (OperationCanceledException)
@@ -85,12 +79,24 @@ public static class NodeRun
         }
         catch (StartupException e) when (hasServed || configuration.Logging.Format == LogFormat.Json)
         {
-            await SayLastAsync(e.Message);
+            await ReportExitReasonAsync(e.Message);
             // If the node has already served with this configuration, a failed restart is not a configuration error.
             return hasServed ? ExitCodes.Failure : ExitCodes.Usage;
         }
 
-        Task SayLastAsync(string reason)
+        async Task<IAsyncDisposable?> ServeIfRunningAsync(MilenaNode node, HealthEndpoints? health, CancellationToken token)
+        {
+            if (node.Ended.IsCompleted)
+            {
+                return null;
+            }
+
+            var isFirst = !hasServed;
+            hasServed = true;
+            return await serve(new Served(node, configuration, health?.Address, isFirst), token);
+        }
+
+        Task ReportExitReasonAsync(string reason)
         {
             if (configuration.Logging.Format == LogFormat.Text)
             {
@@ -100,5 +106,16 @@ public static class NodeRun
             NodeLog.Ends(logs.CreateLogger(NodeLog.Category), reason);
             return Task.CompletedTask;
         }
+    }
+
+    /// <returns>Null if the node has no address for metrics and health.</returns>
+    private static async Task<HealthEndpoints?> StartHealthEndpointsAsync(NodeConfiguration configuration, StandardErrorLogs logs)
+    {
+        if (configuration.MetricsListen is not { } address)
+        {
+            return null;
+        }
+
+        return await HealthEndpoints.StartAsync(address, configuration.Http.AllowedHosts, logs);
     }
 }

@@ -7,20 +7,26 @@ public static class PasswordPrompt
 {
     public static string? Read()
     {
-        var typed = new StringBuilder();
-        while (Console.ReadKey(intercept: true) is var key && key.Key != ConsoleKey.Enter)
+        var password = new StringBuilder();
+        while (true)
         {
+            var key = Console.ReadKey(intercept: true);
+            if (key.Key == ConsoleKey.Enter)
+            {
+                break;
+            }
+
             if (key.Key == ConsoleKey.Backspace)
             {
-                typed.Length = Math.Max(0, typed.Length - 1);
+                password.Length = Math.Max(0, password.Length - 1);
             }
             else if (!char.IsControl(key.KeyChar))
             {
-                typed.Append(key.KeyChar);
+                password.Append(key.KeyChar);
             }
         }
 
         Console.Error.WriteLine();
-        return typed.ToString();
+        return password.ToString();
     }
 }

@@ -28,7 +28,9 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
             BatchScheduling.Begin();
         }
 
-        return NodeRun.RunAsync(configuration, terminal, async (served, stopping) =>
+        return NodeRun.RunAsync(configuration, terminal, OnNodeReadyAsync, Stopping);
+
+        async Task<IAsyncDisposable?> OnNodeReadyAsync(NodeRun.Served served, CancellationToken stopping)
         {
             if (served.IsFirst)
             {
@@ -37,7 +39,7 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
             }
 
             return null;
-        }, Stopping);
+        }
     }
 
     private static async Task PrintBannerAsync(NodeRun.Served served, Terminal terminal)

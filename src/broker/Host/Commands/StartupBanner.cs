@@ -9,36 +9,55 @@ internal static class StartupBanner
     /// <param name="health">Null where health is not served.</param>
     public static string Of(MilenaNode node, Uri? health)
     {
-        var configuration = node.Context.Configuration;
-        var broker = node.Context.Broker;
-        var listeners = node.Bound.Select(bound => $"{bound.Listener.Name} {bound.Listener.Bind with { Port = bound.Port }}");
-        List<(string Name, string? Value)> lines =
-        [
-            broker is null ? ("brokers", configuration.Remote!.Servers) : ("Kafka clients", string.Join(", ", listeners)),
-            .. node.Context.All<IServiceEndpoint>().OrderBy(endpoint => !endpoint.Port.IsForBrowsers)
-                .Select(endpoint => (endpoint.Port.Name, endpoint.Port.IsHttp ? TextOf(endpoint.Address) : endpoint.Address?.Authority)),
-            ("health", TextOf(health)),
-            ("data", node.Context.Cluster switch
+        var version = typeof(MilenaNode).Assembly.GetName().Version?.ToString(3);
+        var role = node.Context.Broker is null ? "services for cluster" : $"node {node.NodeId} of cluster";
+        List<string> lines = [$"Milena {version}, {role} {node.ClusterId}"];
+        foreach (var (name, value) in ListEntries(node, health))
+        {
+            if (value is not null)
             {
-                LocalBroker local => string.Join(", ", local.Directories),
-                RemoteCluster { HasDirectory: true } => configuration.FirstDirectory,
-                _ => null,
-            }),
-            ("try", ExampleFor(node)),
-        ];
-        var what = broker is null ? "services for cluster" : $"node {node.NodeId} of cluster";
-        return string.Join(
-            Environment.NewLine,
-            [
-                $"Milena {typeof(MilenaNode).Assembly.GetName().Version?.ToString(3)}, {what} {node.ClusterId}",
-                .. lines.Where(line => line.Value is not null).Select(line => $"  {line.Name,-15} {line.Value}"),
-            ]);
+                lines.Add($"  {name,-15} {value}");
+            }
+        }
+
+        return string.Join(Environment.NewLine, lines);
     }
+
+    private static IEnumerable<(string Name, string? Value)> ListEntries(MilenaNode node, Uri? health)
+    {
+        if (node.Context.Broker is null)
+        {
+            yield return ("brokers", node.Context.Configuration.Remote!.Servers);
+        }
+        else
+        {
+            var listeners = node.Bound.Select(bound => $"{bound.Listener.Name} {bound.Listener.Bind with { Port = bound.Port }}");
+            yield return ("Kafka clients", string.Join(", ", listeners));
+        }
+
+        var browserEndpointsFirst = node.Context.All<IServiceEndpoint>().OrderBy(endpoint => !endpoint.Port.IsForBrowsers);
+        foreach (var endpoint in browserEndpointsFirst)
+        {
+            var address = endpoint.Port.IsHttp ? TextOf(endpoint.Address) : endpoint.Address?.Authority;
+            yield return (endpoint.Port.Name, address);
+        }
+
+        yield return ("health", TextOf(health));
+        yield return ("data", FormatDataDirectories(node));
+        yield return ("try", ExampleFor(node));
+    }
+
+    private static string? FormatDataDirectories(MilenaNode node) => node.Context.Cluster switch
+    {
+        LocalBroker local => string.Join(", ", local.Directories),
+        RemoteCluster { HasDirectory: true } => node.Context.Configuration.FirstDirectory,
+        _ => null,
+    };
 
     /// <returns>Null for a listener with TLS or a login, whose example would need more than one line.</returns>
     private static string? ExampleFor(MilenaNode node)
     {
-        if (node.Bound is not [({ HasTls: false, HasSasl: false } listener, var port), ..])
+        if (node.Bound is not [var (listener, port), ..] || listener.HasTls || listener.HasSasl)
         {
             return null;
         }

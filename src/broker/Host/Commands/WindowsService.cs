@@ -71,7 +71,8 @@ public sealed class WindowsService : ServiceBase
     {
         try
         {
-            return await new StartCommand(_modules) { Stopping = _stop.Token }.RunAsync(_arguments, terminal);
+            var command = new StartCommand(_modules) { Stopping = _stop.Token };
+            return await command.RunAsync(_arguments, terminal);
         }
         catch (StartupException e)
         {

@@ -11,17 +11,20 @@ internal static class AssignorSettings
     /// <returns>A sentence if the setting names assignors that do not exist here.</returns>
     public static IReadOnlyList<string> Correct(Dictionary<string, string> kafka)
     {
-        if (!kafka.TryGetValue(Setting, out var given))
+        if (!kafka.TryGetValue(Setting, out var configured))
         {
             return [];
         }
 
-        var names = SettingDefinition.SplitList(given);
+        var names = SettingDefinition.SplitList(configured);
         var known = names.Select(BuiltIn).OfType<string>().Distinct().ToList();
         kafka[Setting] = known.Count > 0 ? string.Join(',', known) : SettingTable.Broker.Find(Setting)!.Default!;
-        return names.All(name => BuiltIn(name) is not null)
-            ? []
-            : [$"{Setting} is {kafka[Setting]} instead of {given}: only the assignors uniform and range exist here"];
+        if (names.All(name => BuiltIn(name) is not null))
+        {
+            return [];
+        }
+
+        return [$"{Setting} is {kafka[Setting]} instead of {configured}: only the assignors uniform and range exist here"];
     }
 
     private static string? BuiltIn(string name) => name switch

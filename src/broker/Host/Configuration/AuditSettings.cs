@@ -9,11 +9,15 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
 {
     /// <returns>Null where nothing is audited.</returns>
     /// <exception cref="StartupException">A value does not fit.</exception>
-    internal static AuditSettings? Read(IReadOnlyDictionary<string, string> own)
+    internal static AuditSettings? Read(IReadOnlyDictionary<string, string> settings)
     {
-        var events = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.AuditEvents, "management"))
-            .Aggregate(AuditedKinds.None, (all, name) => all | KindOf(name));
-        if (own.GetValueOrDefault(NodeKeys.AuditTopic) is not { Length: > 0 } topic)
+        var events = AuditedKinds.None;
+        foreach (var name in SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.AuditEvents, "management")))
+        {
+            events |= KindOf(name);
+        }
+
+        if (settings.GetValueOrDefault(NodeKeys.AuditTopic) is not { Length: > 0 } topic)
         {
             return null;
         }

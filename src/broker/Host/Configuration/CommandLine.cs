@@ -54,8 +54,10 @@ public sealed record CommandLine(
     /// <exception cref="StartupException">The arguments are not understood; the message says which, in one line.</exception>
     public static CommandLine Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
-        var options = OwnOptions.Concat(modules.SelectMany(module => module.Ports).Select(port => KeyValuePair.Create(port.Option, port.Setting)))
-            .ToDictionary();
+        var portOptions = modules
+            .SelectMany(module => module.Ports)
+            .Select(port => KeyValuePair.Create(port.Option, port.Setting));
+        var options = OwnOptions.Concat(portOptions).ToDictionary();
         string? configFile = null;
         var settings = new List<KeyValuePair<string, string>>();
         var position = 0;
@@ -87,21 +89,33 @@ public sealed record CommandLine(
             }
             else if (options.TryGetValue(name, out var key))
             {
-                var earlier = key == NodeKeys.Features ? settings.FindLast(setting => setting.Key == key).Value : null;
-                settings.Add(new(key, earlier is null ? value : $"{earlier},{value}"));
+                // Repeated --feature options add up.
+                if (key == NodeKeys.Features && settings.FindLast(setting => setting.Key == key).Value is { } earlier)
+                {
+                    value = $"{earlier},{value}";
+                }
+
+                settings.Add(new(key, value));
             }
             else
             {
-                var hint = Hints.For(name, [.. options.Keys, "--config", "--set", "--version", "--help"]);
-                throw new StartupException($"Unknown option '{name}'.{(name == "--version" ? "" : hint)} Try: milena --help");
+                string[] knownOptions = [.. options.Keys, "--config", "--set", "--version", "--help"];
+                var hint = name == "--version" ? "" : Hints.For(name, knownOptions);
+                throw new StartupException($"Unknown option '{name}'.{hint} Try: milena --help");
             }
         }
 
         return new CommandLine(modules, configFile, settings, WantsHelp: false);
     }
 
-    private static string PortLines(IEnumerable<NodeModule> modules) => string.Concat(modules.SelectMany(module => module.Ports).Select(port =>
-        $"\n  {port.Option + " HOST:PORT",-27} where {port.Help} (default: {port.DefaultAddress}{port.DefaultCondition}); none: off"));
+    private static string PortLines(IEnumerable<NodeModule> modules) =>
+        string.Concat(modules.SelectMany(module => module.Ports).Select(FormatPortOption));
+
+    private static string FormatPortOption(ServicePort port)
+    {
+        var usage = port.Option + " HOST:PORT";
+        return $"\n  {usage,-27} where {port.Help} (default: {port.DefaultAddress}{port.DefaultCondition}); none: off";
+    }
 
     private static string Prefixes(IEnumerable<NodeModule> modules) =>
         string.Join(", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
@@ -120,7 +134,8 @@ public sealed record CommandLine(
             return (argument, "");
         }
 
-        if (++position >= arguments.Count)
+        position++;
+        if (position >= arguments.Count)
         {
             throw new StartupException($"The option {argument} needs a value. Try: milena --help");
         }

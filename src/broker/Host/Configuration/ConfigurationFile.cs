@@ -33,10 +33,12 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
     {
         var text = ReadText(path, out var notice);
         var hasBlocks = HoconBlock().Matches(text).Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
-        var file = path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks
-            ? ReadProperties(path, text, names)
-            : ReadHocon(path, text, names, findVariable);
-        return file with { Notice = notice };
+        if (path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks)
+        {
+            return ReadProperties(path, text, names) with { Notice = notice };
+        }
+
+        return ReadHocon(path, text, names, findVariable) with { Notice = notice };
     }
 
     /// <summary>Unicode if the file is valid or has a byte order mark; else Latin-1, as Kafka reads its files.</summary>
@@ -46,12 +48,7 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         try
         {
             var bytes = File.ReadAllBytes(path);
-            var isMarked = Encodings.FindMarked(bytes) is not null;
-            var text = TextFile.DecodeUnicode(bytes, isMarked ? Comments.Properties : null, out var line);
-            notice = line is null ? null
-                : isMarked ? $"{path} has a byte order mark and invalid bytes (line {line}), which are read as U+FFFD. Save it as UTF-8."
-                : $"{path} is not in UTF-8 (line {line}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
-            text = line is null || isMarked ? text : Encoding.Latin1.GetString(bytes);
+            var text = DecodeText(path, bytes, out notice);
             if (text.Contains('\0', StringComparison.Ordinal))
             {
                 throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
@@ -65,15 +62,45 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
+    private static string DecodeText(string path, byte[] bytes, out string? notice)
+    {
+        var hasByteOrderMark = Encodings.FindMarked(bytes) is not null;
+        var text = TextFile.DecodeUnicode(bytes, hasByteOrderMark ? Comments.Properties : null, out var invalidLine);
+        if (invalidLine is null)
+        {
+            notice = null;
+            return text;
+        }
+
+        if (hasByteOrderMark)
+        {
+            notice = $"{path} has a byte order mark and invalid bytes (line {invalidLine}), which are read as U+FFFD. Save it as UTF-8.";
+            return text;
+        }
+
+        notice = $"{path} is not in UTF-8 (line {invalidLine}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
+        return Encoding.Latin1.GetString(bytes);
+    }
+
     private static ConfigurationFile ReadProperties(string path, string text, SettingNames names)
     {
         try
         {
-            var known = JavaProperties.Parse(text).ToLookup(pair => names.IsOwn(pair.Key) || SettingTable.Broker.Find(pair.Key) is not null);
-            return new ConfigurationFile(
-                [.. known[true].Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Trim()))],
-                Config.Empty,
-                [.. known[false].Select(setting => names.DescribeUnknown(setting.Key)).Distinct()]);
+            List<KeyValuePair<string, string>> settings = [];
+            List<string> warnings = [];
+            foreach (var (key, value) in JavaProperties.Parse(text))
+            {
+                if (names.IsOwn(key) || SettingTable.Broker.Find(key) is not null)
+                {
+                    settings.Add(new(key, value.Trim()));
+                }
+                else
+                {
+                    warnings.Add(names.DescribeUnknown(key));
+                }
+            }
+
+            return new ConfigurationFile(settings, Config.Empty, [.. warnings.Distinct()]);
         }
         catch (FormatException e)
         {
@@ -86,33 +113,14 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         try
         {
             var file = new HoconFile(text, findVariable);
-            var blocks = file.Root.Fields;
-            foreach (var (name, value) in blocks)
+            ValidateTopLevelBlocks(file, names);
+            var settings = FlattenBlocks(file, names);
+            var akka = Config.Empty;
+            if (file.Root.Fields.GetValueOrDefault(AkkaBlock) is Value.Object akkaBlock)
             {
-                if (name != AkkaBlock && !names.Blocks.Contains(name))
-                {
-                    throw file.ErrorAt(
-                        value.Position,
-                        $"{KnownKeys.Describe(name, Spelling.FindMistyped(name, names.Blocks.Append(AkkaBlock)), "key")} "
-                            + $"Settings stand under {string.Join(", ", names.Blocks)} or {AkkaBlock}.");
-                }
-
-                if (value is not (Value.Object or Value.Scalar { Text: null }))
-                {
-                    throw file.ErrorAt(value.Position, $"{name} takes a block of settings in braces.");
-                }
+                akka = ConfigurationFactory.ParseString($"{AkkaBlock} {HoconFile.Render(akkaBlock)}");
             }
 
-            // Kafka's block comes first, so that the others win where two names mean one setting.
-            List<KeyValuePair<string, string>> settings =
-            [
-                .. from name in names.Blocks.OrderBy(name => name != KafkaBlock)
-                   from leaf in blocks.GetValueOrDefault(name) is Value.Object block ? file.Flatten(block) : []
-                   select KeyValuePair.Create(name == KafkaBlock ? leaf.Key : $"{name}.{leaf.Key}", leaf.Value),
-            ];
-            var akka = blocks.GetValueOrDefault(AkkaBlock) is Value.Object given
-                ? ConfigurationFactory.ParseString($"{AkkaBlock} {HoconFile.Render(given)}")
-                : Config.Empty;
             return new ConfigurationFile(settings, akka, [.. file.Warnings.Select(warning => $"{path}, {warning}")]);
         }
         catch (FormatException e)
@@ -120,6 +128,43 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             var advice = HoconBlock().IsMatch(text) ? "" : $" Where the file is one of Kafka's, let its name end in {KafkaExtension}.";
             throw new StartupException($"The configuration file {path} cannot be used: {e.Message}{advice}");
         }
+    }
+
+    private static void ValidateTopLevelBlocks(HoconFile file, SettingNames names)
+    {
+        foreach (var (name, value) in file.Root.Fields)
+        {
+            if (name != AkkaBlock && !names.Blocks.Contains(name))
+            {
+                var suggestion = Spelling.FindMistyped(name, names.Blocks.Append(AkkaBlock));
+                throw file.ErrorAt(
+                    value.Position,
+                    $"{KnownKeys.Describe(name, suggestion, "key")} "
+                        + $"Settings stand under {string.Join(", ", names.Blocks)} or {AkkaBlock}.");
+            }
+
+            if (value is not (Value.Object or Value.Scalar { Text: null }))
+            {
+                throw file.ErrorAt(value.Position, $"{name} takes a block of settings in braces.");
+            }
+        }
+    }
+
+    private static List<KeyValuePair<string, string>> FlattenBlocks(HoconFile file, SettingNames names)
+    {
+        List<KeyValuePair<string, string>> settings = [];
+
+        // Kafka's block comes first, so that the others win where two names mean one setting.
+        foreach (var name in names.Blocks.OrderBy(name => name != KafkaBlock))
+        {
+            if (file.Root.Fields.GetValueOrDefault(name) is Value.Object block)
+            {
+                var prefix = name == KafkaBlock ? "" : $"{name}.";
+                settings.AddRange(file.Flatten(block).Select(leaf => KeyValuePair.Create(prefix + leaf.Key, leaf.Value)));
+            }
+        }
+
+        return settings;
     }
 
     /// <summary>Matches the start of a HOCON block, which makes no sense in a properties file.</summary>

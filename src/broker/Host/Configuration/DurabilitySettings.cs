@@ -24,10 +24,11 @@ public static class DurabilitySettings
     internal static RepairSettings ReadRepair(Dictionary<string, string> own)
     {
         var defaults = ScrubSettings.Default;
-        var scrub = new ScrubSettings(
-            own.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue),
-            TimeSpan.FromMilliseconds(own.Number(ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue)));
-        return new RepairSettings(scrub, SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(PartitionOf).ToHashSet());
+        var bytesPerSecond = own.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue);
+        var intervalMs = own.Number(ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue);
+        var scrub = new ScrubSettings(bytesPerSecond, TimeSpan.FromMilliseconds(intervalMs));
+        var lossAcceptedFor = SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(PartitionOf);
+        return new RepairSettings(scrub, lossAcceptedFor.ToHashSet());
     }
 
     /// <summary>

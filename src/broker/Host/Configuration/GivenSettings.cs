@@ -4,7 +4,10 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>The texts that file, environment and command line give, laid over each other in that order, and sorted by their readers.</summary>
+/// <summary>
+/// The raw settings from the file, the environment and the command line, grouped by the component that reads them.
+/// Each of these sources overrides the previous one.
+/// </summary>
 public sealed class GivenSettings
 {
     private readonly SettingNames _names;
@@ -26,10 +29,9 @@ public sealed class GivenSettings
         File = commandLine.ConfigFile is { } path ? ConfigurationFile.Read(path, _names, FindVariable) : ConfigurationFile.None;
         Warnings = [.. File.Warnings];
         Take(File.Settings);
-        var others = TakeVariables(environment);
+        var unrecognizedVariables = TakeVariables(environment);
         Take(commandLine.Settings);
-        Warnings.AddRange(others.Where(variable => !IsReferredTo(variable)).Order(StringComparer.Ordinal)
-            .Select(variable => UnknownVariables.Check(variable, _names)).OfType<string>());
+        WarnOfUnknownVariables(unrecognizedVariables);
 
         string? FindVariable(string name)
         {
@@ -71,8 +73,13 @@ public sealed class GivenSettings
         foreach (var key in Section(section).Keys.Order(StringComparer.Ordinal))
         {
             var (variable, value) = _variables.GetValueOrDefault((section.Name, key));
-            if ((variable is null || !(UnknownVariables.IsServiceLink(variable, value) || IsReferredTo(variable)))
-                && check(section.KeepsPrefix ? key : section.Prefix + key) is { } warning)
+            if (variable is not null && HasOtherPurpose(variable, value))
+            {
+                continue;
+            }
+
+            var fullKey = section.KeepsPrefix ? key : section.Prefix + key;
+            if (check(fullKey) is { } warning)
             {
                 Warnings.Add(variable is null ? warning : $"{variable}: {warning}");
             }
@@ -87,14 +94,18 @@ public sealed class GivenSettings
     {
         foreach (var port in ports)
         {
-            var address = port.ChooseAddress is { } choose
-                ? choose(this)
-                : ServiceAddress.Parse(Own.GetValueOrDefault(port.Setting), port.Setting, port.DefaultAddress);
-            if (address is not null)
+            if (ResolveAddress(port) is not { } address)
             {
-                // A node without a broker is there for its services alone, so it does not go on without one.
-                _addresses[port.Key] = HasBroker || !port.IsHttp ? address : address with { IsDefault = false };
+                continue;
             }
+
+            // A node without a broker exists only for its services, so it must fail even if a default port is taken.
+            if (!HasBroker && port.IsHttp)
+            {
+                address = address with { IsDefault = false };
+            }
+
+            _addresses[port.Key] = address;
         }
     }
 
@@ -106,6 +117,31 @@ public sealed class GivenSettings
             throw new StartupException(_names.DescribeUnknown(unknown));
         }
     }
+
+    private ServiceAddress? ResolveAddress(ServicePort port)
+    {
+        if (port.ChooseAddress is { } choose)
+        {
+            return choose(this);
+        }
+
+        return ServiceAddress.Parse(Own.GetValueOrDefault(port.Setting), port.Setting, port.DefaultAddress);
+    }
+
+    private void WarnOfUnknownVariables(List<string> variables)
+    {
+        foreach (var variable in variables.Order(StringComparer.Ordinal))
+        {
+            if (!IsReferredTo(variable) && UnknownVariables.Check(variable, _names) is { } warning)
+            {
+                Warnings.Add(warning);
+            }
+        }
+    }
+
+    /// <summary>Whether a variable has the prefix of a section without being meant as one of its settings.</summary>
+    private bool HasOtherPurpose(string variable, string value) =>
+        UnknownVariables.IsServiceLink(variable, value) || IsReferredTo(variable);
 
     private void Take(IEnumerable<KeyValuePair<string, string>> settings)
     {
@@ -121,7 +157,8 @@ public sealed class GivenSettings
             }
             else if (_names.SectionOf(key) is { } section)
             {
-                _sections[section.Name][section.KeepsPrefix ? key : key[section.Prefix.Length..]] = value;
+                var sectionKey = section.KeepsPrefix ? key : key[section.Prefix.Length..];
+                _sections[section.Name][sectionKey] = value;
             }
             else
             {
@@ -133,7 +170,7 @@ public sealed class GivenSettings
     /// <returns>The variables that name no setting.</returns>
     private List<string> TakeVariables(IEnumerable<KeyValuePair<string, string>> environment)
     {
-        List<string> others = [];
+        List<string> unrecognized = [];
         foreach (var (variable, value) in environment)
         {
             if (SettingNames.KafkaSettingOf(variable) is { } key && SettingTable.Broker.Find(key) is not null)
@@ -144,24 +181,29 @@ public sealed class GivenSettings
             {
                 TakeOwn(own, value);
             }
-            else if (_names.Sections.FirstOrDefault(section => variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } found)
+            else if (_names.Sections.FirstOrDefault(section => variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } matchingSection)
             {
-                var name = SettingNames.NameOf(variable[found.VariablePrefix.Length..]);
-                _sections[found.Name][name] = value;
-                _variables[(found.Name, name)] = new(variable, value);
+                var name = SettingNames.NameOf(variable[matchingSection.VariablePrefix.Length..]);
+                _sections[matchingSection.Name][name] = value;
+                _variables[(matchingSection.Name, name)] = new(variable, value);
             }
             else if (!UnknownVariables.IsServiceLink(variable, value))
             {
-                others.Add(variable);
+                unrecognized.Add(variable);
             }
         }
 
-        return others;
+        return unrecognized;
     }
 
     /// <summary>Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.</summary>
     private bool IsReferredTo(string variable) => _substituted.Contains(variable)
         || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));
 
-    private void TakeOwn(string key, string value) => (key == NodeKeys.DiskReserve ? Kafka : Own)[key] = value;
+    private void TakeOwn(string key, string value)
+    {
+        // The disk reserve can change at run time, so it is kept with the broker's settings.
+        var settings = key == NodeKeys.DiskReserve ? Kafka : Own;
+        settings[key] = value;
+    }
 }

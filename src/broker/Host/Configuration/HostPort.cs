@@ -14,15 +14,21 @@ public sealed record HostPort(string Host, int Port)
     public static HostPort Parse(string text, string setting)
     {
         var colon = text.LastIndexOf(':');
-        if (colon < 0 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) || port > 65535)
+        if (colon < 0
+            || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            || port > IPEndPoint.MaxPort)
         {
             throw new StartupException($"'{text}' is no value for {setting}: it takes HOST:PORT.");
         }
 
         // Normalize IPv6 addresses, so that two nodes write the same address as the same string.
         var host = text[..colon].Trim('[', ']');
-        return new HostPort(
-            IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host, port);
+        if (IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6)
+        {
+            host = address.ToString();
+        }
+
+        return new HostPort(host, port);
     }
 
     /// <summary>
@@ -34,10 +40,12 @@ public sealed record HostPort(string Host, int Port)
     {
         if (Host is "" or "*")
         {
-            return new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, Port);
+            var anyAddress = Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+            return new IPEndPoint(anyAddress, Port);
         }
 
-        if ((IsDefaultHost && Host == "127.0.0.1") || Host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        var isDefaultLoopback = IsDefaultHost && Host == "127.0.0.1";
+        if (isDefaultLoopback || Host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
         {
             return new BothLoopbacksEndPoint(Port);
         }
@@ -50,7 +58,8 @@ public sealed record HostPort(string Host, int Port)
         try
         {
             var addresses = Dns.GetHostAddresses(Host);
-            return new IPEndPoint(addresses.FirstOrDefault(ipAddress => ipAddress.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0], Port);
+            var ipv4Address = addresses.FirstOrDefault(candidate => candidate.AddressFamily == AddressFamily.InterNetwork);
+            return new IPEndPoint(ipv4Address ?? addresses[0], Port);
         }
         catch (SocketException e)
         {

@@ -26,15 +26,14 @@ internal static partial class IdleSettings
             HasNoEffect(logger, name, Replaced[name]);
         }
 
-        var waiting = configuration.Kafka.SetNames
+        var unsupported = configuration.Kafka.SetNames
             .Where(name => !Replaced.ContainsKey(name))
-            .Where(name => SettingsWithoutEffect.Contains(name)
-                || (name.EndsWith(LoginMechanisms.Handler, StringComparison.Ordinal) && !LoginMechanisms.IsLdap(configuration.Kafka.FindSet(name))))
+            .Where(name => SettingsWithoutEffect.Contains(name) || IsUnsupportedLoginHandler(configuration, name))
             .Order(StringComparer.Ordinal)
             .ToList();
-        if (waiting.Count > 0)
+        if (unsupported.Count > 0)
         {
-            HaveNoEffect(logger, string.Join(", ", waiting));
+            HaveNoEffect(logger, string.Join(", ", unsupported));
         }
 
         foreach (var notice in configuration.EncodingNotices)
@@ -57,12 +56,12 @@ internal static partial class IdleSettings
     public static void Watch(MetadataStore metadata, int nodeId, ILogger logger)
     {
         ConfigResource[] resources = [ConfigResource.Broker(nodeId), ConfigResource.AllBrokers];
-        var before = MetadataImage.Empty;
+        var previousImage = MetadataImage.Empty;
         metadata.Observe(change =>
         {
             foreach (var resource in resources.Where(change.ChangedConfigs.Contains))
             {
-                foreach (var (name, _) in change.Image.ConfigOf(resource).Except(before.ConfigOf(resource)))
+                foreach (var (name, _) in change.Image.ConfigOf(resource).Except(previousImage.ConfigOf(resource)))
                 {
                     if (SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: resource != ConfigResource.AllBrokers) is { } reason)
                     {
@@ -71,9 +70,13 @@ internal static partial class IdleSettings
                 }
             }
 
-            before = change.Image;
+            previousImage = change.Image;
         });
     }
+
+    private static bool IsUnsupportedLoginHandler(NodeConfiguration configuration, string name) =>
+        name.EndsWith(LoginMechanisms.Handler, StringComparison.Ordinal)
+        && !LoginMechanisms.IsLdap(configuration.Kafka.FindSet(name));
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} is stored. {Reason}")]
     private static partial void IsOnlyStored(ILogger log, string name, string reason);

@@ -20,19 +20,26 @@ internal static class InternalTopicSettings
         var corrections = new List<string>();
         foreach (var topic in Topics)
         {
-            Replace($"{topic}.segment.bytes", bytes => Math.Max(bytes, MinSegmentBytes), "no topic has smaller segments");
-            Replace($"{topic}.num.partitions", count => Math.Min(count, PartitionAssignment.MaxNewPartitions), "no new topic has more");
-            Replace($"{topic}.compression.codec", codec => Enum.IsDefined((CompressionCodec)codec) ? codec : 0, "there is no such codec");
+            CorrectSetting($"{topic}.segment.bytes", bytes => Math.Max(bytes, MinSegmentBytes), "no topic has smaller segments");
+            CorrectSetting($"{topic}.num.partitions", count => Math.Min(count, PartitionAssignment.MaxNewPartitions), "no new topic has more");
+            CorrectSetting($"{topic}.compression.codec", codec => Enum.IsDefined((CompressionCodec)codec) ? codec : 0, "there is no such codec");
         }
 
         return corrections;
 
-        void Replace(string name, Func<int, int> usable, string reason)
+        void CorrectSetting(string name, Func<int, int> toUsableValue, string reason)
         {
-            if (kafka.TryGetValue(name, out var text) && int.Parse(text, CultureInfo.InvariantCulture) is var given && usable(given) != given)
+            if (!kafka.TryGetValue(name, out var text))
             {
-                kafka[name] = usable(given).ToString(CultureInfo.InvariantCulture);
-                corrections.Add($"{name} is {kafka[name]} instead of {given}: {reason}");
+                return;
+            }
+
+            var configured = int.Parse(text, CultureInfo.InvariantCulture);
+            var corrected = toUsableValue(configured);
+            if (corrected != configured)
+            {
+                kafka[name] = corrected.ToString(CultureInfo.InvariantCulture);
+                corrections.Add($"{name} is {kafka[name]} instead of {configured}: {reason}");
             }
         }
     }

@@ -16,9 +16,12 @@ internal static class KafkaSettings
     {
         var kafka = given.Kafka;
         given.CheckKafkaKeys();
-        if (kafka.Select(setting => StaticSettings.Check(setting.Key, setting.Value)).FirstOrDefault(error => error is not null) is { } wrong)
+        foreach (var (name, value) in kafka)
         {
-            throw new StartupException(wrong);
+            if (StaticSettings.Check(name, value) is { } error)
+            {
+                throw new StartupException(error);
+            }
         }
 
         DurabilitySettings.ApplyDurableAcks(given.Own, kafka);
@@ -37,9 +40,9 @@ internal static class KafkaSettings
             throw new StartupException("No data directory is named: --data, or log.dirs, is empty.");
         }
 
-        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned) && CordonedLogDirs.Check(cordoned, directories) is { } wrongDirectory)
+        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned) && CordonedLogDirs.Check(cordoned, directories) is { } cordonError)
         {
-            throw new StartupException(wrongDirectory);
+            throw new StartupException(cordonError);
         }
 
         given.Warnings.AddRange(FindErrors(given));
@@ -49,10 +52,13 @@ internal static class KafkaSettings
     /// <returns><see cref="NodeIdDecision.NoId"/> for <c>auto</c>.</returns>
     public static int NodeIdOf(GivenSettings given)
     {
-        var ofKafka = given.Kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1;
-        return given.Own.GetValueOrDefault(NodeKeys.NodeId) == "auto"
-            ? NodeIdDecision.NoId
-            : (int)given.Own.Number(NodeKeys.NodeId, ofKafka, 0, int.MaxValue);
+        var kafkaNodeId = given.Kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1;
+        if (given.Own.GetValueOrDefault(NodeKeys.NodeId) == "auto")
+        {
+            return NodeIdDecision.NoId;
+        }
+
+        return (int)given.Own.Number(NodeKeys.NodeId, kafkaNodeId, 0, int.MaxValue);
     }
 
     /// <returns>Null where there is no tiered storage.</returns>
@@ -60,22 +66,26 @@ internal static class KafkaSettings
     {
         var tier = TierSettings.Read(given.Own);
         var isEnabled = given.Kafka.TryGetValue(TierEnable, out var text) && bool.Parse(text);
-        if (tier is null && given.Kafka.Remove(TierEnable) && isEnabled)
+        if (tier is null)
         {
-            given.Warnings.Add($"{TierEnable} has no effect without {NodeKeys.TierUrl}.");
+            given.Kafka.Remove(TierEnable);
+            if (isEnabled)
+            {
+                given.Warnings.Add($"{TierEnable} has no effect without {NodeKeys.TierUrl}.");
+            }
         }
 
         return isEnabled ? tier : null;
     }
 
-    /// <summary>The nodes to meet; empty for a node of its own.</summary>
+    /// <summary>The seed nodes to join; empty for a standalone node.</summary>
     public static List<HostPort> JoinOf(GivenSettings given)
     {
         var addresses = SettingDefinition.SplitList(given.Own.GetValueOrDefault(NodeKeys.Join, ""))
             .Select(address => HostPort.Parse(address, NodeKeys.Join)).Distinct().ToList();
-        if (addresses.Find(address => address.Port == 0 || address.IsWildcard) is { } vague)
+        if (addresses.Find(address => address.Port == 0 || address.IsWildcard) is { } unreachable)
         {
-            throw new StartupException($"'{vague}' in {NodeKeys.Join} is no address that a node can be reached at.");
+            throw new StartupException($"'{unreachable}' in {NodeKeys.Join} is no address that a node can be reached at.");
         }
 
         if (addresses.Count == 0)
@@ -117,23 +127,26 @@ internal static class KafkaSettings
             yield return $"listeners={listeners} has no effect, since {NodeKeys.Listen} is set, which is --listen.";
         }
 
-        var several = given.Kafka.GetValueOrDefault("super.users", "").Split(';')
-            .FirstOrDefault(user => user.Split(',').Skip(1).Any(part => part.TrimStart().StartsWith("User:", StringComparison.Ordinal)));
-        if (several is not null)
+        var superUsers = given.Kafka.GetValueOrDefault("super.users", "").Split(';');
+        var commaSeparatedUsers = superUsers.FirstOrDefault(HasUserAfterComma);
+        if (commaSeparatedUsers is not null)
         {
-            yield return $"super.users has '{several.Trim()}', which is one name with a comma in it: between several users stands a semicolon.";
+            yield return $"super.users has '{commaSeparatedUsers.Trim()}', which is one name with a comma in it: between several users stands a semicolon.";
         }
     }
+
+    private static bool HasUserAfterComma(string entry) =>
+        entry.Split(',').Skip(1).Any(part => part.TrimStart().StartsWith("User:", StringComparison.Ordinal));
 
     /// <summary>Refuses a file that lists several controllers while <c>--join</c> is missing: each node would start a cluster of its own.</summary>
     private static void RequireSingleNode(Dictionary<string, string> kafka)
     {
         foreach (var setting in new[] { "controller.quorum.voters", "controller.quorum.bootstrap.servers" })
         {
-            if (SettingDefinition.SplitList(kafka.GetValueOrDefault(setting, "")) is { Length: > 1 } others)
+            if (SettingDefinition.SplitList(kafka.GetValueOrDefault(setting, "")) is { Length: > 1 } controllers)
             {
                 throw new StartupException(
-                    $"{setting} names {others.Length} nodes, which do not meet there: give each a --cluster-listen, "
+                    $"{setting} names {controllers.Length} nodes, which do not meet there: give each a --cluster-listen, "
                         + "and the same list of these addresses in --join.");
             }
         }

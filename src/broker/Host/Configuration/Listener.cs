@@ -30,10 +30,7 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
         var controllers = SettingDefinition.SplitList(kafka.GetValueOrDefault("controller.listener.names") ?? "")
             .Select(name => name.ToUpperInvariant())
             .ToHashSet();
-        var bound = listen is not null
-            ? [("PLAINTEXT", HostPort.Parse(listen, NodeKeys.Listen))]
-            : kafka.GetValueOrDefault("listeners") is { } configured ? Split(configured, "listeners", controllers)
-            : [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
+        var bound = ParseBindAddresses(listen, kafka, controllers);
         var advertised = Split(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
             .ToDictionary(entry => entry.Name, entry => entry.Address);
         var listeners = new List<Listener>();
@@ -52,9 +49,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
                         + $"with one of {string.Join(", ", Protocols)}.");
             }
 
-            // The machine's full name: Environment.MachineName ends at its first dot.
-            var shown = advertised.GetValueOrDefault(name) ?? (address.IsWildcard ? address with { Host = Dns.GetHostName() } : address);
-            listeners.Add(new Listener(name, address, shown, (short)protocol));
+            var advertisedAddress = advertised.GetValueOrDefault(name) ?? GetDefaultAdvertisedAddress(address);
+            listeners.Add(new Listener(name, address, advertisedAddress, (short)protocol));
         }
 
         if (advertised.Keys.FirstOrDefault(name => listeners.All(listener => listener.Name != name)) is { } unknown)
@@ -70,19 +66,48 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
         return listeners;
     }
 
-    private static List<(string Name, HostPort Address)> Split(string text, string setting, HashSet<string> controllers)
+    private static List<(string Name, HostPort Address)> ParseBindAddresses(
+        string? listen, IReadOnlyDictionary<string, string> kafka, HashSet<string> controllers)
     {
-        var named = SettingDefinition.SplitList(text).Select(item => item.Split("://") is [var name, var address]
-            ? (Name: name.Trim().ToUpperInvariant(), HostPort.Parse(address.Trim(), setting))
-            : throw new StartupException($"'{item}' is no value for {setting}: it takes NAME://HOST:PORT."))
-                .Where(entry => !controllers.Contains(entry.Name))
-                .ToList();
-        if (named.CountBy(entry => entry.Name).FirstOrDefault(pair => pair.Value > 1).Key is { } twice)
+        if (listen is not null)
         {
-            throw new StartupException($"{setting} has the listener {twice} twice: every listener needs a name of its own.");
+            return [("PLAINTEXT", HostPort.Parse(listen, NodeKeys.Listen))];
         }
 
-        return named;
+        if (kafka.GetValueOrDefault("listeners") is { } configured)
+        {
+            return Split(configured, "listeners", controllers);
+        }
+
+        return [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
+    }
+
+    /// <summary>Replaces a wildcard with the machine's full name. Environment.MachineName ends at its first dot.</summary>
+    private static HostPort GetDefaultAdvertisedAddress(HostPort bind) =>
+        bind.IsWildcard ? bind with { Host = Dns.GetHostName() } : bind;
+
+    private static List<(string Name, HostPort Address)> Split(string text, string setting, HashSet<string> controllers)
+    {
+        var entries = SettingDefinition.SplitList(text)
+            .Select(item => ParseListenerEntry(item, setting))
+            .Where(entry => !controllers.Contains(entry.Name))
+            .ToList();
+        if (entries.CountBy(entry => entry.Name).FirstOrDefault(pair => pair.Value > 1).Key is { } duplicateName)
+        {
+            throw new StartupException($"{setting} has the listener {duplicateName} twice: every listener needs a name of its own.");
+        }
+
+        return entries;
+    }
+
+    private static (string Name, HostPort Address) ParseListenerEntry(string item, string setting)
+    {
+        if (item.Split("://") is not [var name, var address])
+        {
+            throw new StartupException($"'{item}' is no value for {setting}: it takes NAME://HOST:PORT.");
+        }
+
+        return (name.Trim().ToUpperInvariant(), HostPort.Parse(address.Trim(), setting));
     }
 
     /// <summary>Parses the protocol map. If a name appears twice, the last entry counts, as in Kafka.</summary>

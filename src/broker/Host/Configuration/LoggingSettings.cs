@@ -11,15 +11,18 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
     private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
     /// <exception cref="StartupException">The format is unknown, or a logger has no name or no level.</exception>
-    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own, Action<string> warn) => new(
-        LevelOf(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn),
-        own.GetValueOrDefault(NodeKeys.LogFormat) switch
+    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own, Action<string> warn)
+    {
+        var level = LevelOf(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn);
+        var format = own.GetValueOrDefault(NodeKeys.LogFormat) switch
         {
             null or "text" => LogFormat.Text,
             "json" => LogFormat.Json,
             var other => throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
-        },
-        [.. SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(LoggerOf)]);
+        };
+        var loggers = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(LoggerOf);
+        return new LoggingSettings(level, format, [.. loggers]);
+    }
 
     public void ApplyTo(LogLevels levels)
     {
@@ -32,9 +35,9 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
     /// <summary>Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.</summary>
     private static LogLevel LevelOf(string name, Action<string> warn)
     {
-        if (Array.IndexOf(Names, name.ToUpperInvariant()) is >= 0 and var index)
+        if (FindKafkaLevel(name) is { } kafkaLevel)
         {
-            return (LogLevel)index;
+            return kafkaLevel;
         }
 
         if (Enum.TryParse<LogLevel>(name, ignoreCase: true, out var level) && Enum.IsDefined(level))
@@ -50,9 +53,20 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
         return LogLevel.Information;
     }
 
-    private static (string Logger, LogLevel Level) LoggerOf(string entry) =>
-        entry.Split('=', StringSplitOptions.TrimEntries) is [{ Length: > 0 } logger, var name]
-        && Array.IndexOf(Names, name.ToUpperInvariant()) is >= 0 and var level
-            ? (logger, (LogLevel)level)
-            : throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", Names)}.");
+    private static (string Logger, LogLevel Level) LoggerOf(string entry)
+    {
+        var parts = entry.Split('=', StringSplitOptions.TrimEntries);
+        if (parts is [var logger, var levelName] && logger.Length > 0 && FindKafkaLevel(levelName) is { } level)
+        {
+            return (logger, level);
+        }
+
+        throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", Names)}.");
+    }
+
+    private static LogLevel? FindKafkaLevel(string name)
+    {
+        var index = Array.IndexOf(Names, name.ToUpperInvariant());
+        return index >= 0 ? (LogLevel)index : null;
+    }
 }

@@ -12,11 +12,12 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
     /// <exception cref="StartupException">A value does not fit.</exception>
     internal static NewClusterSettings Read(IReadOnlyDictionary<string, string> own)
     {
-        string? Find(string key) => own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
-        return new(
-            Find(NodeKeys.ClusterId) is { } id ? CheckId(id) : null,
-            FeaturesOf(Find(NodeKeys.ReleaseVersion), Find(NodeKeys.Features)),
-            Find(NodeKeys.AddScram) is { } user ? UserOf(user) : null);
+        string? FindSetting(string key) => own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+
+        var clusterId = FindSetting(NodeKeys.ClusterId) is { } id ? CheckId(id) : null;
+        var features = FeaturesOf(FindSetting(NodeKeys.ReleaseVersion), FindSetting(NodeKeys.Features));
+        var initialUser = FindSetting(NodeKeys.AddScram) is { } user ? UserOf(user) : null;
+        return new NewClusterSettings(clusterId, features, initialUser);
     }
 
     /// <summary>Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the REST proxy.</summary>
@@ -32,9 +33,14 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
 
     private static IReadOnlyDictionary<string, short>? FeaturesOf(string? release, string? features)
     {
+        if (release is null && features is null)
+        {
+            return null;
+        }
+
         try
         {
-            return release is null && features is null ? null : InitialFeatures.Choose(release, features ?? "");
+            return InitialFeatures.Choose(release, features ?? "");
         }
         catch (FormatException e)
         {

@@ -17,8 +17,8 @@ public sealed record NodeConfiguration
 
     private NodeConfiguration(IReadOnlyList<NodeModule> modules, GivenSettings given)
     {
-        var own = given.Own;
-        var roles = NodeRoles.Parse(own.GetValueOrDefault(NodeKeys.Roles), modules);
+        var settings = given.Own;
+        var roles = NodeRoles.Parse(settings.GetValueOrDefault(NodeKeys.Roles), modules);
         var hasBroker = roles.Contains(NodeRoles.Broker);
         given.HasBroker = hasBroker;
         Modules = modules;
@@ -26,28 +26,39 @@ public sealed record NodeConfiguration
         NodeId = KafkaSettings.NodeIdOf(given);
         DataDirectory = given.DataDirectory;
         Join = hasBroker ? KafkaSettings.JoinOf(given) : [];
-        Listeners = hasBroker ? Listener.Parse(own.GetValueOrDefault(NodeKeys.Listen), given.Kafka) : [];
-        ClusterListen = HostPort.Parse(own.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
-        QuorumListen = own.TryGetValue(NodeKeys.QuorumListen, out var quorum) ? HostPort.Parse(quorum, NodeKeys.QuorumListen) : null;
-        MetricsListen = ServiceAddress.Parse(own.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
-        ClusterTls = own.Flag(NodeKeys.ClusterTls, false);
-        AllowOpenListeners = own.Flag(NodeKeys.AllowOpenListeners, true);
+        Listeners = hasBroker ? Listener.Parse(settings.GetValueOrDefault(NodeKeys.Listen), given.Kafka) : [];
+        ClusterListen = HostPort.Parse(settings.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
+        if (settings.TryGetValue(NodeKeys.QuorumListen, out var quorum))
+        {
+            QuorumListen = HostPort.Parse(quorum, NodeKeys.QuorumListen);
+        }
+
+        MetricsListen = ServiceAddress.Parse(settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
+        ClusterTls = settings.Flag(NodeKeys.ClusterTls, false);
+        AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, true);
         Tier = KafkaSettings.TierOf(given);
-        Audit = AuditSettings.Read(own);
+        Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
         Akka = given.Akka;
         given.Warnings.AddRange(AkkaKeys.Check(Akka));
-        Limits = BrokerLimits.Read(own);
-        UsesPortableSockets = own.Flag(NodeKeys.PortableSockets, false);
-        ServiceMemoryBytes = own.ContainsKey(NodeKeys.ServiceMemory) ? own.Number(NodeKeys.ServiceMemory, 0, 1 << 20, long.MaxValue) : null;
-        Repair = DurabilitySettings.ReadRepair(own);
-        NewCluster = NewClusterSettings.Read(own);
-        Http = HttpSettings.Read(own);
-        Logging = LoggingSettings.Read(own, given.Warnings.Add);
-        Remote = hasBroker ? null : RemoteSettings.Read(given);
+        Limits = BrokerLimits.Read(settings);
+        UsesPortableSockets = settings.Flag(NodeKeys.PortableSockets, false);
+        if (settings.ContainsKey(NodeKeys.ServiceMemory))
+        {
+            ServiceMemoryBytes = settings.Number(NodeKeys.ServiceMemory, 0, 1 << 20, long.MaxValue);
+        }
+
+        Repair = DurabilitySettings.ReadRepair(settings);
+        NewCluster = NewClusterSettings.Read(settings);
+        Http = HttpSettings.Read(settings);
+        Logging = LoggingSettings.Read(settings, given.Warnings.Add);
         if (hasBroker)
         {
             RemoteSettings.CheckOnBroker(given);
+        }
+        else
+        {
+            Remote = RemoteSettings.Read(given);
         }
 
         given.ChooseAddresses(modules.SelectMany(module => module.Ports).Where(port => roles.Contains(port.Role)));
@@ -85,7 +96,7 @@ public sealed record NodeConfiguration
     /// <summary>Null for none.</summary>
     public HostPort? MetricsListen { get; }
 
-    /// <summary>The nodes to meet, by their <see cref="ClusterListen"/>; empty for a node of its own.</summary>
+    /// <summary>The seed nodes to join, by their <see cref="ClusterListen"/>; empty for a standalone node.</summary>
     public IReadOnlyList<HostPort> Join { get; }
 
     /// <summary>The modules' ports that are switched on, by <see cref="ServicePort.Key"/>.</summary>
@@ -147,10 +158,13 @@ public sealed record NodeConfiguration
 
     /// <summary>What the user has typed, laid over the variables of this process.</summary>
     /// <exception cref="StartupException">A key is unknown, or a value does not fit; the message names it.</exception>
-    public static NodeConfiguration Load(CommandLine commandLine) => Load(
-        commandLine,
-        Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value ?? "")));
+    public static NodeConfiguration Load(CommandLine commandLine)
+    {
+        var environment = Environment.GetEnvironmentVariables()
+            .Cast<DictionaryEntry>()
+            .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value ?? ""));
+        return Load(commandLine, environment);
+    }
 
     /// <inheritdoc cref="Load(CommandLine)"/>
     public static NodeConfiguration Load(CommandLine commandLine, IEnumerable<KeyValuePair<string, string>> environment)
@@ -183,10 +197,20 @@ public sealed record NodeConfiguration
         where T : class => FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
 
     /// <summary>The configuration of a node that has learned its id.</summary>
-    internal NodeConfiguration WithNodeId(int id) => id == NodeId ? this : this with
+    internal NodeConfiguration WithNodeId(int id)
     {
-        NodeId = id,
-        Kafka = new StaticSettings(Kafka.SetNames.Select(
-            name => KeyValuePair.Create(name, name == "node.id" ? id.ToString(CultureInfo.InvariantCulture) : Kafka.GetString(name)))),
-    };
+        if (id == NodeId)
+        {
+            return this;
+        }
+
+        var kafka = new List<KeyValuePair<string, string>>();
+        foreach (var name in Kafka.SetNames)
+        {
+            var value = name == "node.id" ? id.ToString(CultureInfo.InvariantCulture) : Kafka.GetString(name);
+            kafka.Add(new(name, value));
+        }
+
+        return this with { NodeId = id, Kafka = new StaticSettings(kafka) };
+    }
 }

@@ -7,7 +7,7 @@ public static class NodeKeys
 {
     public const string NodeId = "milena.node-id";
 
-    /// <summary>The id that a cluster gets when it is founded.</summary>
+    /// <summary>The id that a cluster gets when it is bootstrapped.</summary>
     public const string ClusterId = "milena.cluster-id";
 
     public const string Data = "milena.data";

@@ -16,16 +16,17 @@ internal static class NodeRoles
     public static IReadOnlySet<string> Parse(string? text, IEnumerable<NodeModule> modules)
     {
         var known = Of(modules);
-        var roles = (text is null ? known : SettingDefinition.SplitList(text)).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var choice = $"The roles of a node are {string.Join(", ", known)}.";
+        var names = text is null ? known : SettingDefinition.SplitList(text);
+        var roles = names.ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var availableRoles = $"The roles of a node are {string.Join(", ", known)}.";
         if (roles.FirstOrDefault(role => !known.Contains(role, StringComparer.OrdinalIgnoreCase)) is { } unknown)
         {
-            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {choice}{Hints.For(unknown, known)}");
+            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {availableRoles}{Hints.For(unknown, known)}");
         }
 
         if (roles.Count <= 0)
         {
-            throw new StartupException($"{NodeKeys.Roles} is empty. {choice}");
+            throw new StartupException($"{NodeKeys.Roles} is empty. {availableRoles}");
         }
 
         return roles;

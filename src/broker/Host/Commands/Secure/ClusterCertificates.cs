@@ -4,11 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Milena.Host.Commands.Secure;
 
-/// <summary>The authority of one cluster, and the certificates that its nodes show to clients and to each other.</summary>
+/// <summary>The certificate authority of one cluster, which issues the certificates of its nodes.</summary>
 internal sealed class ClusterCertificates : IDisposable
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
+    private const int SerialNumberBytes = 16;
 
     /// <summary>Certificates are backdated by this time, because a client's clock may be behind.</summary>
     private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
@@ -70,9 +71,14 @@ internal sealed class ClusterCertificates : IDisposable
             new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
         request.CertificateExtensions.Add(
             X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        var end = now.AddYears(2);
-        using var issued = request.Create(
-            _authority, now - Earlier, end < _authority.NotAfter ? end : _authority.NotAfter, RandomNumberGenerator.GetBytes(16));
+        var notAfter = now.AddYears(2);
+        if (notAfter >= _authority.NotAfter)
+        {
+            notAfter = _authority.NotAfter;
+        }
+
+        var serialNumber = RandomNumberGenerator.GetBytes(SerialNumberBytes);
+        using var issued = request.Create(_authority, now - Earlier, notAfter, serialNumber);
         return $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n{AuthorityPem}";
     }
 
@@ -90,11 +96,22 @@ internal sealed class ClusterCertificates : IDisposable
     }
 
     /// <summary>Compares the key ids too, because the authorities of all clusters have the same name.</summary>
-    private bool HasIssued(X509Certificate2 certificate) =>
-        certificate.IssuerName.RawData.AsSpan().SequenceEqual(_authority.SubjectName.RawData)
-        && certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } issuer
-        && _authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } own
-        && own.SubjectKeyIdentifierBytes.Span.SequenceEqual(issuer.Span);
+    private bool HasIssued(X509Certificate2 certificate)
+    {
+        if (!certificate.IssuerName.RawData.AsSpan().SequenceEqual(_authority.SubjectName.RawData))
+        {
+            return false;
+        }
+
+        var issuerKey = certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault();
+        if (issuerKey?.KeyIdentifier is not { } issuerKeyId)
+        {
+            return false;
+        }
+
+        var authorityKey = _authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault();
+        return authorityKey is not null && authorityKey.SubjectKeyIdentifierBytes.Span.SequenceEqual(issuerKeyId.Span);
+    }
 
     private static bool IsAuthority(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(constraints => constraints.CertificateAuthority);

@@ -32,30 +32,11 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var typed = new Arguments(arguments, Nodes, Admin);
-        var folder = Path.GetFullPath(typed.TheWord("FOLDER"));
-        var hosts = (typed.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1")
-            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        // Accept IPv6 addresses with or without brackets.
-        hosts = [.. hosts.Select(
-            host => IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host)];
-        if (hosts.Length == 0 || Array.Find(hosts, host => Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic) is { }
-            || Array.Exists(hosts, host => host is "0.0.0.0" or "::"))
-        {
-            throw new StartupException(
-                $"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{typed.Find(Nodes)}'.");
-        }
-
-        var admin = typed.Find(Admin) ?? "admin";
-        if (admin.Length == 0 || admin.Any(letter => !char.IsAsciiLetterOrDigit(letter) && letter is not ('-' or '_' or '.')))
-        {
-            throw new StartupException($"{Admin} takes letters, digits, '-', '_' and '.', not '{admin}'.");
-        }
-
-        if (admin == SecuredCluster.NodeUser)
-        {
-            throw new StartupException($"{Admin} cannot be '{admin}': the nodes authenticate to each other by this name.");
-        }
+        var options = new Arguments(arguments, Nodes, Admin);
+        var folder = Path.GetFullPath(options.TheWord("FOLDER"));
+        var hosts = ParseHosts(options.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1");
+        var admin = options.Find(Admin) ?? "admin";
+        ValidateAdminName(admin);
 
         try
         {
@@ -73,10 +54,11 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
             throw new StartupException($"{folder} cannot be written: {e.Message}");
         }
 
+        var startCommands = hosts.Select((host, index) => $"  milena start --config node-{index + 1}.properties   # {host}");
         await terminal.Output.WriteLineAsync($"""
             {folder} has all that a closed cluster needs. Start each node in this folder, on its own machine:
 
-            {string.Join(Environment.NewLine, hosts.Select((host, index) => $"  milena start --config node-{index + 1}.properties   # {host}"))}
+            {string.Join(Environment.NewLine, startCommands)}
 
             Clients authenticate as {admin}: client.properties is for Java's clients and for milena, librdkafka.properties for kcat and
             Confluent's clients for .NET, Python and Go.
@@ -84,6 +66,51 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
               milena topic list --command-config {Path.Combine(folder, "client.properties")}
             """);
         return ExitCodes.Success;
+    }
+
+    private static string[] ParseHosts(string text)
+    {
+        var entries = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var hosts = Array.ConvertAll(entries, NormalizeHost);
+        if (hosts.Length == 0 || !hosts.All(IsConnectableHost))
+        {
+            throw new StartupException(
+                $"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{text}'.");
+        }
+
+        return hosts;
+    }
+
+    /// <summary>Accepts IPv6 addresses with or without brackets.</summary>
+    private static string NormalizeHost(string host)
+    {
+        if (IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6)
+        {
+            return address.ToString();
+        }
+
+        return host;
+    }
+
+    private static bool IsConnectableHost(string host)
+    {
+        var isMalformed = Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic;
+        var isWildcard = host is "0.0.0.0" or "::";
+        return !isMalformed && !isWildcard;
+    }
+
+    private static void ValidateAdminName(string admin)
+    {
+        var hasValidCharacters = admin.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
+        if (admin.Length == 0 || !hasValidCharacters)
+        {
+            throw new StartupException($"{Admin} takes letters, digits, '-', '_' and '.', not '{admin}'.");
+        }
+
+        if (admin == SecuredCluster.NodeUser)
+        {
+            throw new StartupException($"{Admin} cannot be '{admin}': the nodes authenticate to each other by this name.");
+        }
     }
 
     private async Task WriteAsync(string folder, SecuredCluster cluster, IReadOnlyList<string> hosts)

@@ -21,32 +21,34 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var folder = Path.GetFullPath(new Arguments(arguments).TheWord("FOLDER"));
-        var authority = Path.Combine(folder, SecureInitCommand.AuthorityFile);
+        var authorityFile = Path.Combine(folder, SecureInitCommand.AuthorityFile);
         var authorityKey = await ReadAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
-        using var certificates = Use(authority, await ReadAsync(authority), pem => ClusterCertificates.Of(pem, authorityKey));
+        using var certificates = Use(authorityFile, await ReadAsync(authorityFile), pem => ClusterCertificates.Of(pem, authorityKey));
         var files = Directory.GetFiles(folder, "node-*.pem").Order(StringComparer.Ordinal).ToList();
         if (files.Count == 0)
         {
             throw new StartupException($"{folder} has no node-N.pem, whose certificate could be renewed.");
         }
 
-        // All are read before the first is written.
-        var hosts = new Dictionary<string, string>();
+        // Read all certificates first, so that an invalid one leaves every file unchanged.
+        var hostByFile = new Dictionary<string, string>();
         foreach (var file in files)
         {
-            hosts[file] = Use(file, await ReadAsync(file), certificates.HostOf);
+            hostByFile[file] = Use(file, await ReadAsync(file), certificates.HostOf);
         }
 
         try
         {
-            await SecretFile.WriteAsync([.. hosts.Select(host => KeyValuePair.Create(host.Key, certificates.Issue(host.Value, time.GetUtcNow())))]);
+            var renewedFiles = hostByFile.Select(
+                entry => KeyValuePair.Create(entry.Key, certificates.Issue(entry.Value, time.GetUtcNow())));
+            await SecretFile.WriteAsync([.. renewedFiles]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartupException($"The new certificates cannot be written: {e.Message}");
         }
 
-        foreach (var (file, host) in hosts)
+        foreach (var (file, host) in hostByFile)
         {
             await terminal.Output.WriteLineAsync($"{file} is new, for {host}.");
         }
@@ -66,11 +68,11 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
         }
     }
 
-    private static T Use<T>(string file, string pem, Func<string, T> use)
+    private static T Use<T>(string file, string pem, Func<string, T> parse)
     {
         try
         {
-            return use(pem);
+            return parse(pem);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

@@ -10,6 +10,16 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     /// <summary>The user that nodes log in as, to each other.</summary>
     public const string NodeUser = "node";
 
+    private const int KafkaPort = 9092;
+    private const int ClusterPort = 4053;
+    private const int MetricsPort = 9404;
+    private const int SchemaRegistryPort = 8081;
+
+    /// <summary>Each node also takes the port above its cluster port, for the metadata quorum.</summary>
+    private const int ClusterPortStep = 2;
+
+    private const int ServicePortStep = 10;
+
     private const string ConnectorFiles = """
 
         # Connectors may use files only within the folders that milena.connect.files.folders lists.
@@ -20,23 +30,23 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     private readonly string _adminPassword = NewPassword();
     private readonly string _nodePassword = NewPassword();
 
-    private string Bootstrap => string.Join(',', hosts.Select((host, index) => new HostPort(host, 9092 + Before(index))));
+    private string Bootstrap => ListAddresses(KafkaPort);
 
     /// <param name="number">The node's number, starting at 1.</param>
     public string NodeProperties(int number)
     {
-        var host = hosts[number - 1];
-        var before = Before(number - 1);
-        string At(int port, int step = 1) => $"{new HostPort(host, port + (step * before))}";
-        var copies = Math.Min(hosts.Count, 3);
+        var index = number - 1;
+        var serviceAddresses = ports.Select(port => $"{port.Setting}={GetAddress(index, port.DefaultPort, ServicePortStep)}");
+        var connectorSettings = ports.Any(port => port.Key == "connect") ? ConnectorFiles : "";
+        var replicationFactor = Math.Min(hosts.Count, 3);
         return $"""
             # Node {number} of {hosts.Count}. Paths are those of the folder that the node starts in.
             node.id={number}
             log.dirs=data-{number}
-            listeners=CLIENTS://{At(9092)}
+            listeners=CLIENTS://{GetAddress(index, KafkaPort)}
             listener.security.protocol.map=CLIENTS:SASL_SSL
-            default.replication.factor={copies}
-            min.insync.replicas={Math.Max(1, copies - 1)}
+            default.replication.factor={replicationFactor}
+            min.insync.replicas={Math.Max(1, replicationFactor - 1)}
 
             # Clients authenticate as users of the cluster, and nodes as "{NodeUser}" with the password below.
             sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN
@@ -52,15 +62,15 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             super.users=User:{admin};User:{NodeUser};Service:connect;Service:sql
             {NodeKeys.AddScram}=SCRAM-SHA-512=[name={admin},password={_adminPassword}]
 
-            {NodeKeys.ClusterListen}={At(4053, 2)}
-            {NodeKeys.Join}={string.Join(',', hosts.Select((item, index) => new HostPort(item, 4053 + (2 * Before(index)))))}
+            {NodeKeys.ClusterListen}={GetAddress(index, ClusterPort, ClusterPortStep)}
+            {NodeKeys.Join}={ListAddresses(ClusterPort, ClusterPortStep)}
             {NodeKeys.ClusterTls}=true
-            {NodeKeys.MetricsListen}=127.0.0.1:{9404 + before}
-            {string.Join('\n', ports.Select(port => $"{port.Setting}={At(port.DefaultPort, 10)}"))}
+            {NodeKeys.MetricsListen}=127.0.0.1:{MetricsPort + Before(index)}
+            {string.Join('\n', serviceAddresses)}
             {NodeKeys.HttpAuthentication}=basic
             {NodeKeys.HttpTls}=true
             {NodeKeys.AllowOpenListeners}=false
-            {(ports.Any(port => port.Key == "connect") ? ConnectorFiles : "")}
+            {connectorSettings}
             """;
     }
 
@@ -74,7 +84,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="{admin}" password="{_adminPassword}";
         # The schema registry, connectors and SQL take the same user.
         basic.auth.credentials.source=SASL_INHERIT
-        schema.registry.url=https://{new HostPort(hosts[0], 8081)}
+        schema.registry.url=https://{new HostPort(hosts[0], SchemaRegistryPort)}
 
         """;
 
@@ -91,7 +101,13 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
 
         """;
 
-    /// <summary>How many nodes before this one are on the same host.</summary>
+    /// <param name="step">The distance between the ports of two nodes on the same host.</param>
+    private HostPort GetAddress(int index, int basePort, int step = 1) =>
+        new(hosts[index], basePort + (step * Before(index)));
+
+    private string ListAddresses(int basePort, int step = 1) =>
+        string.Join(',', Enumerable.Range(0, hosts.Count).Select(index => GetAddress(index, basePort, step)));
+
     private int Before(int index) => hosts.Take(index).Count(host => host == hosts[index]);
 
     /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>

@@ -2,7 +2,7 @@ using Milena.TextFiles;
 
 namespace Milena.Host.Configuration.Hocon;
 
-/// <summary>The values of a file in HOCON, with their places.</summary>
+/// <summary>The values of a HOCON file, with their positions in the text.</summary>
 internal sealed class HoconFile
 {
     private readonly string _text;
@@ -48,16 +48,16 @@ internal sealed class HoconFile
     public IEnumerable<KeyValuePair<string, string>> Flatten(Value.Object block)
     {
         var leaves = new OrderedDictionary<string, Value>();
-        Collect(block, "");
+        CollectLeaves(block, "");
         return [.. leaves.Select(leaf => KeyValuePair.Create(leaf.Key, TextOf(leaf.Value)))];
 
-        void Collect(Value.Object parent, string prefix)
+        void CollectLeaves(Value.Object parent, string prefix)
         {
             foreach (var (name, value) in parent.Fields.Where(field => field.Value is not Value.Scalar { Text: null }))
             {
                 if (value is Value.Object inner)
                 {
-                    Collect(inner, $"{prefix}{name}.");
+                    CollectLeaves(inner, $"{prefix}{name}.");
                     continue;
                 }
 
@@ -76,20 +76,43 @@ internal sealed class HoconFile
         $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     /// <summary>Trimmed, as Kafka trims its settings.</summary>
-    private string TextOf(Value value) => string.Join(',', (value is Value.Array array ? array.Items : [value]).Select(item =>
-        (item as Value.Scalar)?.Text?.Trim() ?? throw ErrorAt(value.Position, "Blocks, arrays and null are not supported within this array.")));
+    private string TextOf(Value value)
+    {
+        var items = value is Value.Array array ? array.Items : [value];
+        var texts = new List<string>();
+        foreach (var item in items)
+        {
+            if (item is not Value.Scalar { Text: { } text })
+            {
+                throw ErrorAt(value.Position, "Blocks, arrays and null are not supported within this array.");
+            }
+
+            texts.Add(text.Trim());
+        }
+
+        return string.Join(',', texts);
+    }
 
     private void TrackReplaced(Value earlier, Value later)
     {
-        if (earlier is Value.Scalar { Text: null } or Value.Object { Fields.Count: 0 } || later is Value.Scalar { Text: null }
-            || Render(earlier) == Render(later))
+        var wasEmpty = earlier is Value.Scalar { Text: null } or Value.Object { Fields.Count: 0 };
+        var isCleared = later is Value.Scalar { Text: null };
+        if (wasEmpty || isCleared || Render(earlier) == Render(later))
         {
             return;
         }
 
-        var line = TextPlace.Of(_text, later.Position).Line;
-        _warnings.Add($"line {TextPlace.Of(_text, earlier.Position).Line}: " + (earlier is Value.Object == later is Value.Object
-            ? $"This setting has no effect, because line {line} sets it too."
-            : $"This setting has no effect, because of line {line}: a key cannot have both a value and keys below it. Quote each whole key."));
+        var earlierLine = TextPlace.Of(_text, earlier.Position).Line;
+        var laterLine = TextPlace.Of(_text, later.Position).Line;
+        var mixesBlockAndValue = (earlier is Value.Object) != (later is Value.Object);
+        if (mixesBlockAndValue)
+        {
+            _warnings.Add($"line {earlierLine}: This setting has no effect, because of line {laterLine}: "
+                + "a key cannot have both a value and keys below it. Quote each whole key.");
+        }
+        else
+        {
+            _warnings.Add($"line {earlierLine}: This setting has no effect, because line {laterLine} sets it too.");
+        }
     }
 }

@@ -1,7 +1,7 @@
 namespace Milena.Host.Configuration.Hocon;
 
 /// <summary>Parses the grammar of HOCON, except includes.</summary>
-/// <remarks>Akka's parser skips what it does not expect, so a slip in a file would silently drop the settings behind it.</remarks>
+/// <remarks>Akka's parser skips what it does not expect, so a typo would silently drop the settings after it.</remarks>
 internal sealed class HoconParser
 {
     /// <summary>Bounds the recursion, here and in the resolver.</summary>
@@ -53,15 +53,20 @@ internal sealed class HoconParser
     private void ReadElements(string? brackets, Action readElement)
     {
         var start = _scanner.Position;
-        if (++_depth > MaxDepth)
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw new HoconException(start, $"Blocks and arrays are nested more than {MaxDepth} deep.");
         }
 
-        _scanner.TryTake(brackets?[..1] ?? "");
+        if (brackets is not null)
+        {
+            _scanner.TryTake(brackets[..1]);
+        }
+
         _scanner.SkipLines();
         var isSeparated = true;
-        while (brackets is null ? !_scanner.IsAtEnd : !_scanner.TryTake(brackets[1..]))
+        while (!TryTakeEndOfElements(brackets))
         {
             if (_scanner.IsAtEnd)
             {
@@ -89,17 +94,26 @@ internal sealed class HoconParser
         _depth--;
     }
 
+    private bool TryTakeEndOfElements(string? brackets) =>
+        brackets is null ? _scanner.IsAtEnd : _scanner.TryTake(brackets[1..]);
+
+    /// <summary>Takes the separator between a key and its value. A block needs none.</summary>
+    private bool TryTakeSeparator() => _scanner.TryTake("=") || _scanner.TryTake(":") || _scanner.IsAt("{");
+
     private List<Assignment> ReadField()
     {
         var start = _scanner.Position;
         var key = ReadPath();
         _scanner.SkipLines();
         var appends = _scanner.TryTake("+=");
-        if (!appends && !_scanner.TryTake("=") && !_scanner.TryTake(":") && !_scanner.IsAt("{"))
+        if (!appends && !TryTakeSeparator())
         {
-            throw key[0].StartsWith("include ", StringComparison.Ordinal)
-                ? new HoconException(start, "include is not supported. Put the settings into this file, or give them in the environment.")
-                : new HoconException(start, "An '=' is missing between this key and its value.");
+            if (key[0].StartsWith("include ", StringComparison.Ordinal))
+            {
+                throw new HoconException(start, "include is not supported. Put the settings into this file, or give them in the environment.");
+            }
+
+            throw new HoconException(start, "An '=' is missing between this key and its value.");
         }
 
         _scanner.SkipLines();
@@ -109,8 +123,15 @@ internal sealed class HoconParser
             return Expand(new Assignment(start, key, ReadValue(path)));
         }
 
-        var earlier = new Part.Substitution(start, path ?? throw new HoconException(start, "+= is not supported within an array."), IsOptional: true);
-        return [new Assignment(start, key, [earlier, new Part.Array([ReadValue(path: null)])])];
+        if (path is null)
+        {
+            throw new HoconException(start, "+= is not supported within an array.");
+        }
+
+        // In HOCON, a += b stands for a = ${?a} [b].
+        var previousValue = new Part.Substitution(start, path, IsOptional: true);
+        var appendedItems = new Part.Array([ReadValue(path: null)]);
+        return [new Assignment(start, key, [previousValue, appendedItems])];
     }
 
     /// <summary>Gives each field of a block its own assignment, so that the fields can refer to each other.</summary>
@@ -126,8 +147,15 @@ internal sealed class HoconParser
         foreach (var part in parts)
         {
             var empty = new Part.Object([]);
-            assignments.Add(field with { Parts = part is Part.Object ? [empty] : [part, empty] });
-            assignments.AddRange((part as Part.Object ?? empty).Fields.Select(inner => inner with { Path = [.. field.Path, .. inner.Path] }));
+            if (part is Part.Object block)
+            {
+                assignments.Add(field with { Parts = [empty] });
+                assignments.AddRange(block.Fields.Select(inner => inner with { Path = [.. field.Path, .. inner.Path] }));
+            }
+            else
+            {
+                assignments.Add(field with { Parts = [part, empty] });
+            }
         }
 
         return assignments;
@@ -141,7 +169,8 @@ internal sealed class HoconParser
         var blanks = "";
         while (_scanner.TakeLiteral() is { } literal)
         {
-            var pieces = literal.IsQuoted ? [blanks + literal.Text] : (blanks + literal.Text).Split('.');
+            var text = blanks + literal.Text;
+            var pieces = literal.IsQuoted ? [text] : text.Split('.');
             foreach (var (index, piece) in pieces.Index())
             {
                 if (index > 0)
@@ -149,7 +178,10 @@ internal sealed class HoconParser
                     names.Add(null);
                 }
 
-                names[^1] = literal.IsQuoted || piece.Length > 0 ? names[^1] + piece : names[^1];
+                if (literal.IsQuoted || piece.Length > 0)
+                {
+                    names[^1] += piece;
+                }
             }
 
             blanks = _scanner.TakeBlanks();
@@ -160,22 +192,31 @@ internal sealed class HoconParser
             throw Unexpected("A key");
         }
 
-        return names.Contains(null) ? throw new HoconException(start, "This key has a dot too many.")
-            : names.Count + _path?.Length > MaxDepth ? throw new HoconException(start, $"This key has more than {MaxDepth} levels.")
-            : [.. names.OfType<string>()];
+        if (names.Contains(null))
+        {
+            throw new HoconException(start, "This key has a dot too many.");
+        }
+
+        if (_path is not null && names.Count + _path.Length > MaxDepth)
+        {
+            throw new HoconException(start, $"This key has more than {MaxDepth} levels.");
+        }
+
+        return [.. names.OfType<string>()];
     }
 
     private List<Part> ReadValue(string[]? path)
     {
-        var outer = _path;
+        var outerPath = _path;
         _path = path;
-        List<Part> parts = [ReadPart() ?? throw Unexpected("A value")];
+        var firstPart = ReadPart() ?? throw Unexpected("A value");
+        List<Part> parts = [firstPart];
         while (true)
         {
             var blanks = _scanner.TakeBlanks();
             if (ReadPart() is not { } part)
             {
-                _path = outer;
+                _path = outerPath;
                 return parts;
             }
 
@@ -206,7 +247,13 @@ internal sealed class HoconParser
         return new Part.Substitution(start, path, isOptional);
     }
 
-    private HoconException Unexpected(string expected) => new(
-        _scanner.Position,
-        Brackets.Contains(_scanner.Next) ? $"{expected} is expected here, not '{_scanner.Next}'." : $"{expected} is expected here.");
+    private HoconException Unexpected(string expected)
+    {
+        if (Brackets.Contains(_scanner.Next))
+        {
+            return new HoconException(_scanner.Position, $"{expected} is expected here, not '{_scanner.Next}'.");
+        }
+
+        return new HoconException(_scanner.Position, $"{expected} is expected here.");
+    }
 }

@@ -9,28 +9,45 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
     private readonly HashSet<Assignment> _resolving = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="HoconException">A substitution has no value, or the parts of a value do not go together.</exception>
-    public Value.Object Resolve() => Apply(assignments, 0, reports: true);
+    public Value.Object Resolve() => Apply(assignments, 0, reportsReplaced: true);
 
-    private Value.Object Apply(IEnumerable<Assignment> fields, int position, bool reports)
+    private Value.Object Apply(IEnumerable<Assignment> fields, int position, bool reportsReplaced)
     {
         var root = new Value.Object(position, []);
         foreach (var field in fields)
         {
-            var value = ValueOf(field);
-            var parent = new Value.Object(field.Position, value is null ? [] : new() { [field.Path[^1]] = value });
-            var nested = field.Path[..^1].Reverse().Aggregate(parent, (inner, name) => new Value.Object(field.Position, new() { [name] = inner }));
-            root = (Value.Object)Merge(root, nested, reports, overrides: field.Parts.Any(part => part is Part.Substitution));
+            var nested = NestUnderPath(field, ValueOf(field));
+            var hasSubstitution = field.Parts.Any(part => part is Part.Substitution);
+            root = (Value.Object)Merge(root, nested, reportsReplaced, overrides: hasSubstitution);
         }
 
         return root;
     }
 
+    /// <summary>Turns <c>a.b = value</c> into <c>{ a { b = value } }</c>.</summary>
+    private static Value.Object NestUnderPath(Assignment field, Value? value)
+    {
+        var nested = new Value.Object(field.Position, []);
+        if (value is not null)
+        {
+            nested.Fields[field.Path[^1]] = value;
+        }
+
+        foreach (var name in field.Path[..^1].Reverse())
+        {
+            nested = new Value.Object(field.Position, new() { [name] = nested });
+        }
+
+        return nested;
+    }
+
     /// <param name="overrides">Whether the later value has a substitution, which is the usual way to replace a value of the same key.</param>
-    private Value Merge(Value earlier, Value later, bool reports, bool overrides = false)
+    private Value Merge(Value earlier, Value later, bool reportsReplaced, bool overrides = false)
     {
         if (earlier is not Value.Object first || later is not Value.Object second)
         {
-            if (reports && (!overrides || earlier is Value.Object || later is Value.Object))
+            var isDeliberate = overrides && earlier is not Value.Object && later is not Value.Object;
+            if (reportsReplaced && !isDeliberate)
             {
                 replaced(earlier, later);
             }
@@ -41,7 +58,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         var fields = new OrderedDictionary<string, Value>(first.Fields);
         foreach (var (name, value) in second.Fields)
         {
-            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reports, overrides) : value;
+            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reportsReplaced, overrides) : value;
         }
 
         return first with { Fields = fields };
@@ -75,18 +92,35 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
 
         var pieces = parts.Select(part => (IsBlank: part is Part.Blanks, Value: ValueOf(part, position))).ToList();
         var values = pieces.Where(piece => !piece.IsBlank).Select(piece => piece.Value).OfType<Value>().ToList();
-        return values switch
+        if (values.Count == 0)
         {
-            [] => null,
-            [Value.Scalar only] when parts.Count == 1 => only with { Position = position },
-            _ when values.TrueForAll(value => value is Value.Scalar) =>
-                new Value.Scalar(position, string.Concat(pieces.Select(piece => piece.Value is Value.Scalar scalar ? scalar.Text ?? "null" : ""))),
-            _ when values.TrueForAll(value => value is Value.Array) =>
-                new Value.Array(position, [.. values.Cast<Value.Array>().SelectMany(array => array.Items)]),
-            _ when values.TrueForAll(value => value is Value.Object) => values.Aggregate((first, second) => Merge(first, second, reports: false)),
-            _ => throw new HoconException(
-                position, "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets."),
-        };
+            return null;
+        }
+
+        if (parts.Count == 1 && values[0] is Value.Scalar scalar)
+        {
+            return scalar with { Position = position };
+        }
+
+        if (values.TrueForAll(value => value is Value.Scalar))
+        {
+            // The blanks between scalars are part of the string.
+            var scalars = pieces.Select(piece => piece.Value).OfType<Value.Scalar>();
+            return new Value.Scalar(position, string.Concat(scalars.Select(piece => piece.Text ?? "null")));
+        }
+
+        if (values.TrueForAll(value => value is Value.Array))
+        {
+            return new Value.Array(position, [.. values.Cast<Value.Array>().SelectMany(array => array.Items)]);
+        }
+
+        if (values.TrueForAll(value => value is Value.Object))
+        {
+            return values.Aggregate((first, second) => Merge(first, second, reportsReplaced: false));
+        }
+
+        throw new HoconException(
+            position, "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets.");
     }
 
     private Value? ValueOf(Part part, int position) => part switch
@@ -94,24 +128,32 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         Part.Literal literal => new Value.Scalar(position, literal.Text),
         Part.Blanks blanks => new Value.Scalar(position, blanks.Text),
         Part.Array array => new Value.Array(position, [.. array.Items.Select(item => Join(item, position)).OfType<Value>()]),
-        Part.Object block => Apply(block.Fields, position, reports: false),
+        Part.Object block => Apply(block.Fields, position, reportsReplaced: false),
         _ => Find((Part.Substitution)part),
     };
 
     private Value? Find(Part.Substitution substitution)
     {
         var path = substitution.Path;
-        var relevant = assignments.Where(field => field.Path.Zip(path).All(names => names.First == names.Second)).ToList();
+        var relevant = assignments.Where(field => IsEitherPrefixOfOther(field.Path, path)).ToList();
         if (relevant.Exists(field => field.Path.Length > path.Length && _resolving.Contains(field)))
         {
             throw new HoconException(substitution.Position, "This substitution refers to a block that needs its value.");
         }
 
         // A field that refers to itself sees the value that it had before.
-        var value = path.Aggregate(
-            (Value?)Apply(relevant.TakeWhile(field => !_resolving.Contains(field)), substitution.Position, reports: false),
-            (outer, name) => (outer as Value.Object)?.Fields.GetValueOrDefault(name));
-        value ??= findVariable(string.Join('.', path)) is { } text ? new Value.Scalar(substitution.Position, text) : null;
+        var earlierFields = relevant.TakeWhile(field => !_resolving.Contains(field));
+        Value? value = Apply(earlierFields, substitution.Position, reportsReplaced: false);
+        foreach (var name in path)
+        {
+            value = (value as Value.Object)?.Fields.GetValueOrDefault(name);
+        }
+
+        if (value is null && findVariable(string.Join('.', path)) is { } text)
+        {
+            value = new Value.Scalar(substitution.Position, text);
+        }
+
         if (value is null && !substitution.IsOptional)
         {
             throw new HoconException(substitution.Position, "Neither this file nor the environment has a value for this substitution.");
@@ -119,4 +161,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
 
         return value;
     }
+
+    private static bool IsEitherPrefixOfOther(string[] first, string[] second) =>
+        first.Zip(second).All(names => names.First == names.Second);
 }

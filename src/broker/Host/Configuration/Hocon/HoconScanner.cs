@@ -8,6 +8,11 @@ namespace Milena.Host.Configuration.Hocon;
 internal sealed class HoconScanner(string text)
 {
     private const string TripleQuote = "\"\"\"";
+    private const int UnicodeEscapeDigits = 4;
+
+    // The character after a backslash, and at the same index the character that it stands for.
+    private const string EscapeLetters = "\"\\/bfnrt";
+    private const string EscapedCharacters = "\"\\/\b\f\n\r\t";
 
     /// <summary>HOCON also reserves the plus. Released versions read it as text, and passwords have it.</summary>
     private const string Reserved = "$\"{}[]:=,#`^?!@*&\\";
@@ -23,9 +28,13 @@ internal sealed class HoconScanner(string text)
 
     public bool TryTake(string start)
     {
-        var isThere = IsAt(start);
-        Position += isThere ? start.Length : 0;
-        return isThere;
+        if (!IsAt(start))
+        {
+            return false;
+        }
+
+        Position += start.Length;
+        return true;
     }
 
     /// <summary>Takes the blanks up to the end of the line.</summary>
@@ -59,20 +68,27 @@ internal sealed class HoconScanner(string text)
     {
         if (Next == '"')
         {
-            return new Part.Literal(IsAt(TripleQuote) ? TakeTripleQuoted() : TakeQuoted(), IsQuoted: true);
+            var content = IsAt(TripleQuote) ? TakeTripleQuoted() : TakeQuoted();
+            return new Part.Literal(content, IsQuoted: true);
         }
 
-        var word = TakeWhile(() => !IsBlank(Next) && !Reserved.Contains(Next) && !IsAt("//") && !IsAt("+="));
+        var word = TakeWhile(IsAtWordCharacter);
         return word.Length > 0 ? new Part.Literal(word, IsQuoted: false) : null;
     }
 
     /// <summary>Files that were joined have a byte order mark in the middle.</summary>
     private static bool IsBlank(char character) => char.IsWhiteSpace(character) || character == '\uFEFF';
 
-    private string TakeWhile(Func<bool> fits)
+    private bool IsAtWordCharacter()
+    {
+        var isDelimiter = IsBlank(Next) || Reserved.Contains(Next);
+        return !isDelimiter && !IsAt("//") && !IsAt("+=");
+    }
+
+    private string TakeWhile(Func<bool> condition)
     {
         var start = Position;
-        while (!IsAtEnd && fits())
+        while (!IsAtEnd && condition())
         {
             Position++;
         }
@@ -97,7 +113,8 @@ internal sealed class HoconScanner(string text)
 
     private string TakeQuoted()
     {
-        var start = Position++;
+        var start = Position;
+        Position++;
         var result = new StringBuilder();
         while (!TryTake("\""))
         {
@@ -106,7 +123,15 @@ internal sealed class HoconScanner(string text)
                 throw new HoconException(start, "This quote is not closed on its line. A value of several lines needs triple quotes.");
             }
 
-            result.Append(Next == '\\' ? TakeEscape() : text[Position++]);
+            if (Next == '\\')
+            {
+                result.Append(TakeEscape());
+            }
+            else
+            {
+                result.Append(Next);
+                Position++;
+            }
         }
 
         return result.ToString();
@@ -114,19 +139,23 @@ internal sealed class HoconScanner(string text)
 
     private char TakeEscape()
     {
-        var start = Position++;
-        var index = "\"\\/bfnrt".IndexOf(Next);
+        var start = Position;
+        Position++;
+        var index = EscapeLetters.IndexOf(Next);
         if (index >= 0)
         {
             Position++;
-            return "\"\\/\b\f\n\r\t"[index];
+            return EscapedCharacters[index];
         }
 
-        if (TryTake("u") && Position + 4 <= text.Length
-            && ushort.TryParse(text.AsSpan(Position, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code))
+        if (TryTake("u") && Position + UnicodeEscapeDigits <= text.Length)
         {
-            Position += 4;
-            return (char)code;
+            var digits = text.AsSpan(Position, UnicodeEscapeDigits);
+            if (ushort.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code))
+            {
+                Position += UnicodeEscapeDigits;
+                return (char)code;
+            }
         }
 
         throw new HoconException(start, "This backslash begins no escape. Write two backslashes for one.");
