@@ -4,7 +4,7 @@ using Milena.Wire;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Puts what <c>config.providers</c> give into a node's settings, and keeps it out of messages.</summary>
+/// <summary>Resolves references to <c>config.providers</c> in a node's settings, and redacts the values from messages.</summary>
 internal sealed class ProvidedSettings
 {
     private readonly Redactor _redactor = new();
@@ -32,35 +32,50 @@ internal sealed class ProvidedSettings
 
     private void Resolve(Dictionary<string, string> kafka, Dictionary<string, string> own, IEnumerable<KeyValuePair<string, string>> environment)
     {
-        var at = SecretProviders.Setting;
+        var currentKey = SecretProviders.Setting;
         try
         {
             var providers = new SecretProviders(name => kafka.GetValueOrDefault(name), _notices.Add)
             {
                 Variable = name => environment.FirstOrDefault(pair => pair.Key == name).Value,
             };
-            foreach (var (settings, key) in new[] { kafka, own }.SelectMany(map => map.Keys, (map, key) => (map, key)).ToList())
+            foreach (var settings in new[] { kafka, own })
             {
-                var written = settings[at = key];
-                var value = key.StartsWith(SecretProviders.Setting, StringComparison.Ordinal) ? written : providers.Resolve(written);
-                if (value == written)
+                foreach (var key in settings.Keys.ToList())
                 {
-                    continue;
+                    currentKey = key;
+                    ResolveSetting(providers, settings, key);
                 }
-
-                // Kafka trims values too, and a file with one secret mostly ends with a line break.
-                settings[key] = value = value.Trim();
-                if (SettingTable.Broker.Find(key)?.Check(value) is not null)
-                {
-                    throw new FormatException("what its provider gives is no value for it.");
-                }
-
-                _redactor.Add(value);
             }
         }
         catch (FormatException e)
         {
-            throw new StartupException($"The setting {at} cannot be used: {e.Message}");
+            throw new StartupException($"The setting {currentKey} cannot be used: {e.Message}");
         }
+    }
+
+    private void ResolveSetting(SecretProviders providers, Dictionary<string, string> settings, string key)
+    {
+        if (key.StartsWith(SecretProviders.Setting, StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        var original = settings[key];
+        var resolved = providers.Resolve(original);
+        if (resolved == original)
+        {
+            return;
+        }
+
+        // Kafka trims values too, and a file with one secret mostly ends with a line break.
+        var value = resolved.Trim();
+        settings[key] = value;
+        if (SettingTable.Broker.Find(key)?.Check(value) is not null)
+        {
+            throw new FormatException("what its provider gives is no value for it.");
+        }
+
+        _redactor.Add(value);
     }
 }

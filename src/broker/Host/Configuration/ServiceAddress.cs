@@ -11,13 +11,26 @@ public sealed record ServiceAddress(HostPort Address, bool IsDefault)
     /// <param name="default">The address to use if nothing is set.</param>
     /// <returns>Null where the API is switched off.</returns>
     /// <exception cref="StartupException">The text is no address.</exception>
-    public static ServiceAddress? Parse(string? text, string setting, HostPort @default) =>
-        text is null ? new ServiceAddress(@default with { IsDefaultHost = true }, IsDefault: true)
-            : Parse(text, setting) is { } address ? new ServiceAddress(address, IsDefault: false)
-            : null;
+    public static ServiceAddress? Parse(string? text, string setting, HostPort @default)
+    {
+        if (text is null)
+        {
+            return new ServiceAddress(@default with { IsDefaultHost = true }, IsDefault: true);
+        }
+
+        var address = Parse(text, setting);
+        return address is null ? null : new ServiceAddress(address, IsDefault: false);
+    }
 
     /// <returns>Null where the API is switched off.</returns>
     /// <exception cref="StartupException">The text is no address.</exception>
-    public static HostPort? Parse(string? text, string setting) =>
-        string.IsNullOrWhiteSpace(text) || text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase) ? null : HostPort.Parse(text, setting);
+    public static HostPort? Parse(string? text, string setting)
+    {
+        if (string.IsNullOrWhiteSpace(text) || text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase))
+        {
+            return null;
+        }
+
+        return HostPort.Parse(text, setting);
+    }
 }

@@ -30,8 +30,11 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     public string DescribeUnknown(string key) => SettingTable.Broker.DescribeUnknown(key, _keys.Concat(_aliases.Keys));
 
     /// <summary>Whether a key belongs to the node, a module or Akka, and not to Kafka's broker.</summary>
-    public bool IsOwn(string key) => key.StartsWith(OwnPrefix, StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal)
-        || _aliases.ContainsKey(key) || SectionOf(key) is not null;
+    public bool IsOwn(string key) =>
+        key.StartsWith(OwnPrefix, StringComparison.Ordinal)
+        || key.StartsWith("akka.", StringComparison.Ordinal)
+        || _aliases.ContainsKey(key)
+        || SectionOf(key) is not null;
 
     public SettingSection? SectionOf(string key) => Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
 
@@ -58,12 +61,21 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     {
         if (variable.StartsWith("MILENA_", StringComparison.Ordinal))
         {
-            return _keys.Find(key => VariableOf(key) == variable)
-                ?? (variable.StartsWith(NodeKeys.Client.VariablePrefix, StringComparison.Ordinal) ? NameOf(variable) : null);
+            if (_keys.Find(key => VariableOf(key) == variable) is { } knownKey)
+            {
+                return knownKey;
+            }
+
+            var isClientSetting = variable.StartsWith(NodeKeys.Client.VariablePrefix, StringComparison.Ordinal);
+            return isClientSetting ? NameOf(variable) : null;
         }
 
-        var key = KafkaSettingOf(variable) is { } name ? _aliases.GetValueOrDefault(name) : null;
-        return key?.StartsWith("kafka.", StringComparison.Ordinal) == true ? key : null;
+        if (KafkaSettingOf(variable) is not { } name || !_aliases.TryGetValue(name, out var aliasedKey))
+        {
+            return null;
+        }
+
+        return aliasedKey.StartsWith("kafka.", StringComparison.Ordinal) ? aliasedKey : null;
     }
 
     /// <summary>As in Kafka's image, <c>KAFKA_LOG_RETENTION_MS</c> is <c>log.retention.ms</c>.</summary>
@@ -71,6 +83,13 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
         variable.StartsWith("KAFKA_", StringComparison.Ordinal) ? NameOf(variable["KAFKA_".Length..]) : null;
 
     /// <summary>One underscore is a dot, two are an underscore, and three are a dash.</summary>
-    public static string NameOf(string variable) =>
-        variable.ToLowerInvariant().Replace("___", "-").Replace("__", "\u0001").Replace('_', '.').Replace('\u0001', '_');
+    public static string NameOf(string variable)
+    {
+        const string UnderscorePlaceholder = "\u0001";
+        return variable.ToLowerInvariant()
+            .Replace("___", "-")
+            .Replace("__", UnderscorePlaceholder)
+            .Replace('_', '.')
+            .Replace(UnderscorePlaceholder, "_");
+    }
 }

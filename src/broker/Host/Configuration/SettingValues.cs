@@ -40,11 +40,14 @@ public static partial class SettingValues
 
     public static HashSet<Principal> Users(this IReadOnlyDictionary<string, string> settings, string key)
     {
-        var users = BetweenUsers().Split(settings.GetValueOrDefault(key, "")).Select(user => user.Trim())
-            .Where(user => user.Length > 0).Select(Principal.Parse).ToHashSet(Principal.ByName);
-        if (users.FirstOrDefault(user => user != Principal.User(user.Name)) is { } other)
+        var users = BetweenUsers().Split(settings.GetValueOrDefault(key, ""))
+            .Select(user => user.Trim())
+            .Where(user => user.Length > 0)
+            .Select(Principal.Parse)
+            .ToHashSet(Principal.ByName);
+        if (users.FirstOrDefault(user => user != Principal.User(user.Name)) is { } nonUser)
         {
-            throw new StartupException($"{key} takes users such as User:{other.Name}, with semicolons between them.");
+            throw new StartupException($"{key} takes users such as User:{nonUser.Name}, with semicolons between them.");
         }
 
         return users;
@@ -53,7 +56,10 @@ public static partial class SettingValues
     /// <summary>The full paths that a list with commas names.</summary>
     public static IReadOnlyList<string> Paths(string list) => [.. SettingDefinition.SplitList(list).Select(Path.GetFullPath)];
 
-    /// <summary>The name of a certificate's user has commas, and so has a list from a configuration file.</summary>
+    /// <summary>
+    /// Matches a semicolon, or a comma before <c>User:</c>. A list from a configuration file is joined with commas, but
+    /// the distinguished name of a certificate contains commas too.
+    /// </summary>
     [GeneratedRegex(@";|,(?=\s*User:)")]
     private static partial Regex BetweenUsers();
 }

@@ -51,28 +51,44 @@ internal static class TierSettings
     {
         if (BucketAddress.Parse(url) is not { } address)
         {
-            var credentials = url.Split(':')[0] switch
-            {
-                BucketAddress.Azure => AzureNames.Credentials,
-                BucketAddress.Gcs => GooglesCredentials,
-                _ => AmazonsCredentials,
-            };
-            throw new StartupException(BucketAddress.MayHoldCredentials(url)
-                ? $"{NodeKeys.TierUrl} takes no credentials: {credentials}."
-                : $"'{url}' is no value for {NodeKeys.TierUrl}: it takes the address of a folder, such as file:///mnt/share/milena, or of a bucket, "
-                    + $"such as {BucketAddress.Examples}.");
+            throw CreateInvalidUrlError(url);
         }
 
         var server = StoreUrlOf(Given(own, StoreUrl));
-        var open = address.Scheme switch
+        var openBucket = address.Scheme switch
         {
             BucketAddress.Azure => ReadAzure(address, server, own),
             BucketAddress.Gcs => ReadGcs(address, server, own),
             _ => ReadS3(address, server, own),
         };
-        // The name of a container is unique only within its account.
-        var at = server?.TrimEnd('/') ?? (address.Scheme == BucketAddress.Azure ? Given(own, Account) : null);
-        return new TierChoice(at is null ? $"{address}" : $"{address} at {at}", () => new BucketTierStore(open()));
+        var location = server?.TrimEnd('/');
+        if (location is null && address.Scheme == BucketAddress.Azure)
+        {
+            // The name of a container is unique only within its account.
+            location = Given(own, Account);
+        }
+
+        var place = location is null ? $"{address}" : $"{address} at {location}";
+        return new TierChoice(place, () => new BucketTierStore(openBucket()));
+    }
+
+    private static StartupException CreateInvalidUrlError(string url)
+    {
+        if (!BucketAddress.MayHoldCredentials(url))
+        {
+            return new StartupException(
+                $"'{url}' is no value for {NodeKeys.TierUrl}: it takes the address of a folder, such as file:///mnt/share/milena, or of a bucket, "
+                    + $"such as {BucketAddress.Examples}.");
+        }
+
+        var scheme = url.Split(':')[0];
+        var hint = scheme switch
+        {
+            BucketAddress.Azure => AzureNames.Credentials,
+            BucketAddress.Gcs => GooglesCredentials,
+            _ => AmazonsCredentials,
+        };
+        return new StartupException($"{NodeKeys.TierUrl} takes no credentials: {hint}.");
     }
 
     private static Func<Bucket> ReadS3(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
@@ -83,18 +99,33 @@ internal static class TierSettings
             Prefix = address.Prefix,
             Url = server,
             Region = Given(own, Region) ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
-            PathStyle = Given(own, PathStyle) is not { } style || (bool.TryParse(style, out var isPath)
-                ? isPath
-                : throw new StartupException($"'{style}' is no value for {PathStyle}: it takes true or false.")),
+            PathStyle = ReadPathStyle(own),
             KeyId = Given(own, KeyId),
             Secret = Given(own, Secret),
         };
-        if (settings.KeyId is null != settings.Secret is null)
+        var hasKeyId = settings.KeyId is not null;
+        var hasSecret = settings.Secret is not null;
+        if (hasKeyId != hasSecret)
         {
             throw new StartupException($"{KeyId} and {Secret} need each other: one of them is not set.");
         }
 
         return () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, AmazonsCredentials));
+    }
+
+    private static bool ReadPathStyle(IReadOnlyDictionary<string, string> own)
+    {
+        if (Given(own, PathStyle) is not { } text)
+        {
+            return true;
+        }
+
+        if (!bool.TryParse(text, out var isPathStyle))
+        {
+            throw new StartupException($"'{text}' is no value for {PathStyle}: it takes true or false.");
+        }
+
+        return isPathStyle;
     }
 
     private static Func<Bucket> ReadAzure(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
@@ -122,10 +153,22 @@ internal static class TierSettings
         return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GooglesCredentials));
     }
 
-    private static string? StoreUrlOf(string? url) =>
-        url is null || (Uri.TryCreate(url, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", UserInfo: "", Query: "" })
-            ? url
-            : throw new StartupException($"{StoreUrl} must be a URL without credentials, such as http://minio:9000.");
+    private static string? StoreUrlOf(string? url)
+    {
+        if (url is null)
+        {
+            return null;
+        }
+
+        var isValid = Uri.TryCreate(url, UriKind.Absolute, out var address)
+            && address is { Scheme: "http" or "https", UserInfo: "", Query: "" };
+        if (!isValid)
+        {
+            throw new StartupException($"{StoreUrl} must be a URL without credentials, such as http://minio:9000.");
+        }
+
+        return url;
+    }
 
     private static string? Given(IReadOnlyDictionary<string, string> own, string key) =>
         own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;

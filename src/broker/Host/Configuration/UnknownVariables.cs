@@ -11,16 +11,24 @@ internal static partial class UnknownVariables
         ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
 
     /// <summary>Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or <c>connect</c>.</summary>
-    public static bool IsServiceLink(string variable, string value) =>
-        ServiceLink().IsMatch(variable) || (variable.EndsWith("_PORT", StringComparison.Ordinal) && value.Contains("://", StringComparison.Ordinal));
+    public static bool IsServiceLink(string variable, string value)
+    {
+        var isPortUrl = variable.EndsWith("_PORT", StringComparison.Ordinal) && value.Contains("://", StringComparison.Ordinal);
+        return ServiceLink().IsMatch(variable) || isPortUrl;
+    }
 
-    /// <param name="variable">It names no setting.</param>
+    /// <param name="variable">A variable that names no setting.</param>
     /// <returns>A warning; null if the variable is probably not meant for the node.</returns>
     public static string? Check(string variable, SettingNames names)
     {
         if (variable.StartsWith("MILENA_", StringComparison.OrdinalIgnoreCase))
         {
-            return OfOtherPrograms.Contains(variable) ? null : Describe(variable, FindNearest(variable["MILENA_".Length..], names));
+            if (OfOtherPrograms.Contains(variable))
+            {
+                return null;
+            }
+
+            return Describe(variable, FindNearest(variable["MILENA_".Length..], names));
         }
 
         if (SettingNames.KafkaSettingOf(variable) is not { } key)
@@ -30,7 +38,12 @@ internal static partial class UnknownVariables
 
         // Clients and Kafka's scripts have many variables with this prefix. Bitnami's image has CFG_ behind it.
         var name = key.StartsWith("cfg.", StringComparison.Ordinal) ? key["cfg.".Length..] : key;
-        return Spelling.FindMistyped(name, names.OfKafka) is { } nearest ? Describe(variable, VariableOfKafka(nearest)) : null;
+        if (Spelling.FindMistyped(name, names.OfKafka) is not { } nearest)
+        {
+            return null;
+        }
+
+        return Describe(variable, VariableOfKafka(nearest));
     }
 
     /// <summary>Kafka's settings count too, because their prefix is easily mistaken.</summary>

@@ -16,15 +16,15 @@ internal sealed partial class Ballast(ILogger log)
     /// <summary>Gives the space back when the disk is full, and takes it again when the disk has recovered.</summary>
     public void AdjustTo(string directory, long freeBytes, long reserveBytes)
     {
-        var bytes = Math.Min(MaxBytes, reserveBytes / 2);
-        var freeBesideBallast = freeBytes - bytes - MinFreeBytes;
+        var ballastBytes = Math.Min(MaxBytes, reserveBytes / 2);
+        var freeBesideBallast = freeBytes - ballastBytes - MinFreeBytes;
         if (freeBytes < MinFreeBytes)
         {
             Release(directory);
         }
-        else if (bytes > 0 && freeBesideBallast > reserveBytes)
+        else if (ballastBytes > 0 && freeBesideBallast > reserveBytes)
         {
-            ChangeFile(directory, path => AllocateIfMissing(path, bytes));
+            ChangeFile(directory, path => AllocateIfMissing(path, ballastBytes));
         }
     }
 

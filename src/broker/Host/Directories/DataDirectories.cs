@@ -30,7 +30,14 @@ public sealed class DataDirectories : IDisposable
     public LogEnvironment Environment { get; }
 
     /// <summary>The broker epoch at which all directories were closed cleanly; -1 if one was not, or if their epochs differ.</summary>
-    public long PreviousBrokerEpoch => Logs.All.Select(directory => directory.PreviousBrokerEpoch).Distinct().ToList() is [{ } epoch] ? epoch : -1;
+    public long PreviousBrokerEpoch
+    {
+        get
+        {
+            var epochs = Logs.All.Select(directory => directory.PreviousBrokerEpoch).Distinct().ToList();
+            return epochs is [{ } commonEpoch] ? commonEpoch : -1;
+        }
+    }
 
     /// <inheritdoc cref="LogDirectory.Registered"/>
     public void Registered(long brokerEpoch)
@@ -89,7 +96,12 @@ public sealed class DataDirectories : IDisposable
     public static DataDirectories Open(NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
     {
         // Recovery may need the space. The first measurement of the disks takes it again.
-        AllPathsOf(configuration).ForEach(new Ballast(loggers.CreateLogger(NodeLog.Category)).Release);
+        var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
+        foreach (var path in AllPathsOf(configuration))
+        {
+            ballast.Release(path);
+        }
+
         var logs = new LogDirectories();
         var environment = new LogEnvironment(PhysicalDisk.Instance, time, new Random(), logs)
         {
@@ -100,14 +112,25 @@ public sealed class DataDirectories : IDisposable
         try
         {
             var metadataPath = MetadataPathOf(configuration);
-            var problems = PathsOf(configuration).Select(path => Add(logs, path, clusterId, configuration.NodeId, environment)).ToList();
+            var problems = new List<string?>();
+            foreach (var path in PathsOf(configuration))
+            {
+                problems.Add(Add(logs, path, clusterId, configuration.NodeId, environment));
+            }
+
             if (logs.All.IsEmpty)
             {
                 throw Rejection(problems[0]!, logs.Failures.First().Value);
             }
 
             var shared = logs.All.FirstOrDefault(directory => directory.FullPath == metadataPath);
-            return new DataDirectories(logs, shared ?? Take(metadataPath, clusterId, configuration.NodeId, environment), shared is null, environment);
+            if (shared is not null)
+            {
+                return new DataDirectories(logs, shared, ownsMetadata: false, environment);
+            }
+
+            var metadata = Take(metadataPath, clusterId, configuration.NodeId, environment);
+            return new DataDirectories(logs, metadata, ownsMetadata: true, environment);
         }
         catch
         {
@@ -189,18 +212,18 @@ public sealed class DataDirectories : IDisposable
             return;
         }
 
-        if (paths.Find(path => disk.FolderExists(Path.Combine(path, MetadataFolder))) is { } elsewhere)
+        if (paths.Find(path => disk.FolderExists(Path.Combine(path, MetadataFolder))) is { } actualPath)
         {
             throw new StartupException(
-                $"The metadata log lies in '{elsewhere}', and is to be in '{metadataPath}': set metadata.log.dir to where it lies, "
+                $"The metadata log lies in '{actualPath}', and is to be in '{metadataPath}': set metadata.log.dir to where it lies, "
                     + $"or move its folder {MetadataFolder}.");
         }
 
         // With a checkpoint the log was here and is lost. Opening it decides whether other voters can replace it.
-        if (!new QuorumCheckpointFile(disk, metadataPath).Exists && paths.Find(path => HoldsPartitions(path, disk)) is { } holding)
+        if (!new QuorumCheckpointFile(disk, metadataPath).Exists && paths.Find(path => HoldsPartitions(path, disk)) is { } partitionPath)
         {
             throw new StartupException(
-                $"'{holding}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': "
+                $"'{partitionPath}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': "
                     + $"set metadata.log.dir to where its folder {MetadataFolder} lies.");
         }
     }

@@ -6,41 +6,63 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>Keeps a checksummed copy, <c>….backup</c>, of the files that say whose a directory is, and restores them from it.</summary>
+/// <summary>Keeps a checksummed copy, <c>….backup</c>, of a directory's identity files, and restores them from it.</summary>
 /// <remarks>
 /// <c>meta.properties</c> and <c>milena-founding</c> never change once the node has opened its directories. They have no checksum, and a flipped
-/// bit can turn an id into another valid one. A backup is the file's CRC-32C, big-endian, and then its bytes.
+/// bit can turn an id into another valid one. The layout of a backup:
+/// <code>
+/// position  size  content
+/// 0         4     CRC-32C of the file, big-endian
+/// 4         rest  the bytes of the file
+/// </code>
 /// </remarks>
 internal sealed partial class IdentityBackups(IDisk disk, IReadOnlyList<string> directories, ILogger logger)
 {
     private const string Suffix = ".backup";
 
     /// <summary>Call before the files are read.</summary>
-    public void Restore() => ForEachFile(path =>
+    public void Restore() => ForEachFile(RestoreIfChanged);
+
+    /// <summary>Call when the directories are open.</summary>
+    public void Save() => ForEachFile(EnsureBackup);
+
+    private void RestoreIfChanged(string path)
     {
-        if (ReadBackup(path) is { } content && !(disk.FileExists(path) && disk.ReadAll(path).AsSpan().SequenceEqual(content)))
+        if (ReadBackup(path) is not { } content)
+        {
+            return;
+        }
+
+        var matchesBackup = disk.FileExists(path) && disk.ReadAll(path).AsSpan().SequenceEqual(content);
+        if (!matchesBackup)
         {
             Restored(logger, path, path + Suffix);
             disk.Replace(path, content, sync: true);
         }
-    });
+    }
 
-    /// <summary>Call when the directories are open.</summary>
-    public void Save() => ForEachFile(path =>
+    private void EnsureBackup(string path)
     {
-        if (disk.FileExists(path) && ReadBackup(path) is null)
+        if (!disk.FileExists(path) || ReadBackup(path) is not null)
         {
-            var content = disk.ReadAll(path);
-            var crc = new byte[sizeof(uint)];
-            BinaryPrimitives.WriteUInt32BigEndian(crc, Crc32C.Compute(content));
-            disk.Replace(path + Suffix, [.. crc, .. content], sync: true);
+            return;
         }
-    });
+
+        var content = disk.ReadAll(path);
+        var crc = new byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32BigEndian(crc, Crc32C.Compute(content));
+        disk.Replace(path + Suffix, [.. crc, .. content], sync: true);
+    }
 
     /// <summary>Null if the backup is missing or damaged.</summary>
     private byte[]? ReadBackup(string path)
     {
-        var bytes = disk.FileExists(path + Suffix) ? disk.ReadAll(path + Suffix) : [];
+        if (!disk.FileExists(path + Suffix))
+        {
+            return null;
+        }
+
+        var bytes = disk.ReadAll(path + Suffix);
         var isIntact = bytes.Length > sizeof(uint) && BinaryPrimitives.ReadUInt32BigEndian(bytes) == Crc32C.Compute(bytes.AsSpan(sizeof(uint)));
         return isIntact ? bytes[sizeof(uint)..] : null;
     }

@@ -10,19 +10,19 @@ namespace Milena.Host;
 /// </summary>
 internal static partial class StartupLogLoader
 {
-    /// <param name="threads">For each directory.</param>
+    /// <param name="threads">The number of recovery threads for each directory.</param>
     public static void Load(ReplicaHost replicas, DataDirectories directories, int threads, ILogger logger)
     {
-        var unclosed = directories.Logs.All
+        var uncleanDirectories = directories.Logs.All
             .Where(directory => !directory.WasCleanShutdown && HoldsLogs(directories.Environment.Disk, directory.FullPath))
             .ToList();
-        foreach (var directory in unclosed)
+        foreach (var directory in uncleanDirectories)
         {
             NotClosed(logger, directory.FullPath, threads);
         }
 
         replicas.LoadLogs(threads);
-        foreach (var directory in unclosed.Where(directory => !directories.Logs.IsOffline(directory.FullPath)))
+        foreach (var directory in uncleanDirectories.Where(directory => !directories.Logs.IsOffline(directory.FullPath)))
         {
             Checked(logger, directory.FullPath, directory.Logs.Count, directory.Logs.Values.Count(log => !log.Recovery.IsClean));
         }

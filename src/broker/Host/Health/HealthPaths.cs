@@ -42,7 +42,8 @@ internal sealed class HealthPaths
         return (request.Path.Value?.TrimEnd('/'), request.Method) switch
         {
             ("/health/live", "GET") => WriteAsync(context, isUp: true, []),
-            ("/health/startup", "GET") => WriteAsync(context, _node is not null, _node is null ? Starting : []),
+            ("/health/startup", "GET") when _node is null => WriteAsync(context, isUp: false, Starting),
+            ("/health/startup", "GET") => WriteAsync(context, isUp: true, []),
             ("/health/ready", "GET") => ReadyAsync(context),
             ("/health/safe-to-restart", "GET") => SafeToRestartAsync(context),
             ("/metrics", "GET") => MetricsAsync(context),
@@ -73,7 +74,7 @@ internal sealed class HealthPaths
     private Task SafeToRestartAsync(HttpContext context)
     {
         var safety = _node?.SafeToRestart() ?? new RestartSafety([.. Starting], 0);
-        return WriteAsync(context, safety.IsSafe ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, json =>
+        return WriteAsync(context, ToStatusCode(safety.IsSafe), json =>
         {
             json.WriteBoolean("safe", safety.IsSafe);
             WriteReasons(json, safety.Reasons);
@@ -122,8 +123,13 @@ internal sealed class HealthPaths
 
     private async Task ChangeAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
     {
-        var isDone = _node?.Broker is { } broker && await change(broker);
-        await DrainedAsync(context, isDone ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+        var isDone = false;
+        if (_node?.Broker is { } broker)
+        {
+            isDone = await change(broker);
+        }
+
+        await DrainedAsync(context, ToStatusCode(isDone));
     }
 
     private Task DrainedAsync(HttpContext context, int status) =>
@@ -131,18 +137,21 @@ internal sealed class HealthPaths
 
     /// <param name="warnings">Left out where there are none.</param>
     private static Task WriteAsync(
-        HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null) => WriteAsync(
-            context,
-            isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            json =>
+        HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null)
+    {
+        return WriteAsync(context, ToStatusCode(isUp), json =>
+        {
+            json.WriteString("status", isUp ? "UP" : "DOWN");
+            WriteReasons(json, reasons);
+            if (warnings is { Count: > 0 })
             {
-                json.WriteString("status", isUp ? "UP" : "DOWN");
-                WriteReasons(json, reasons);
-                if (warnings is { Count: > 0 })
-                {
-                    WriteTexts(json, "warnings", warnings);
-                }
-            });
+                WriteTexts(json, "warnings", warnings);
+            }
+        });
+    }
+
+    private static int ToStatusCode(bool isSuccess) =>
+        isSuccess ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
 
     private static Task WriteAsync(HttpContext context, int status, Action<Utf8JsonWriter> write)
     {

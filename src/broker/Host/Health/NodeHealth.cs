@@ -11,14 +11,14 @@ namespace Milena.Host.Health;
 /// <param name="Broker">Null on a node without the broker role.</param>
 public sealed record NodeHealth(Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
 {
-    /// <summary>Why clients are better served by another node now; empty when they are not. Of several reasons the first one only.</summary>
+    /// <summary>The first reason why the node is not ready for clients; empty if it is ready.</summary>
     public ImmutableArray<string> NotReady() => [.. Problems().Take(1)];
 
     /// <summary>A node without a broker has no replica and no vote that a cluster could miss.</summary>
     public RestartSafety SafeToRestart() => Broker?.SafeToRestart() ?? new RestartSafety([], 0);
 }
 
-/// <param name="MinInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
+/// <param name="MinInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
 /// <param name="Drain">Moves the broker's leaderships away and takes it out of the ISRs; false if the controller did not respond.</param>
 /// <param name="Return">Undoes the drain.</param>
 public sealed record BrokerHealth(
@@ -30,6 +30,11 @@ public sealed record BrokerHealth(
     {
         var quorum = Quorum();
         var safety = RestartSafety.Of(Image(), BrokerId, MinInSync, [.. quorum.Voters.All.Select(voter => voter.Key.Id)], quorum.Replaced);
-        return quorum.HasLeaderContact ? safety : safety with { Reasons = safety.Reasons.Add(MetadataService.QuorumIsSilent) };
+        if (!quorum.HasLeaderContact)
+        {
+            return safety with { Reasons = safety.Reasons.Add(MetadataService.QuorumIsSilent) };
+        }
+
+        return safety;
     }
 }

@@ -16,18 +16,41 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
 
     public bool IsSafe => Reasons.IsEmpty;
 
-    /// <param name="minInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
+    /// <param name="minInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
     /// <param name="voters">The ids of the metadata quorum's voters.</param>
     /// <param name="replaced">The voters whose node now runs with another directory, and therefore does not vote.</param>
     public static RestartSafety Of(
         MetadataImage image, int brokerId, Func<string, int> minInSync, IReadOnlyCollection<int> voters, IReadOnlyCollection<ReplicaKey> replaced)
     {
         var reasons = ImmutableArray.CreateBuilder<string>();
-        var lacking = new List<string>();
+        var (atRisk, interrupted) = CheckPartitions(image, brokerId, minInSync);
+        if (atRisk.Count > 0)
+        {
+            var names = string.Join(", ", atRisk.Take(MaxNamed));
+            var ellipsis = atRisk.Count > MaxNamed ? ", ..." : "";
+            reasons.Add($"{atRisk.Count} partitions would have too few replicas in sync: {names}{ellipsis}");
+        }
+
+        var votersLeft = voters.Count(id => id != brokerId && IsIn(image, id) && replaced.All(voter => voter.Id != id));
+        var lacksMajority = votersLeft <= voters.Count / 2;
+        if (voters.Count > 1 && voters.Contains(brokerId) && lacksMajority)
+        {
+            reasons.Add($"Only {votersLeft} of {voters.Count} voters of the metadata quorum would be left");
+            reasons.AddRange(replaced.Select(ExplainReplacedVoter));
+        }
+
+        return new RestartSafety(reasons.ToImmutable(), interrupted);
+    }
+
+    /// <returns>The partitions that would fall below their minimum ISR, and the value of <see cref="Interrupted"/>.</returns>
+    private static (List<string> AtRisk, int Interrupted) CheckPartitions(
+        MetadataImage image, int brokerId, Func<string, int> minInSync)
+    {
+        var atRisk = new List<string>();
         var interrupted = 0;
         foreach (var topic in image.TopicsById.Values)
         {
-            var min = minInSync(topic.Name);
+            var minIsr = minInSync(topic.Name);
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
@@ -36,35 +59,23 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
                     continue;
                 }
 
-                if (partition.Replicas.Length <= min)
+                if (partition.Replicas.Length <= minIsr)
                 {
                     interrupted++;
                 }
-                else if (partition.Isr.Count(id => id != brokerId && IsIn(image, id)) < Math.Max(1, min))
+                else if (partition.Isr.Count(id => id != brokerId && IsIn(image, id)) < Math.Max(1, minIsr))
                 {
-                    lacking.Add($"{topic.Name}-{index}");
+                    atRisk.Add($"{topic.Name}-{index}");
                 }
             }
         }
 
-        if (lacking.Count > 0)
-        {
-            reasons.Add(
-                $"{lacking.Count} partitions would have too few replicas in sync: "
-                    + $"{string.Join(", ", lacking.Take(MaxNamed))}{(lacking.Count > MaxNamed ? ", ..." : "")}");
-        }
-
-        var votersLeft = voters.Count(id => id != brokerId && IsIn(image, id) && replaced.All(voter => voter.Id != id));
-        if (voters.Count > 1 && voters.Contains(brokerId) && votersLeft <= voters.Count / 2)
-        {
-            reasons.Add($"Only {votersLeft} of {voters.Count} voters of the metadata quorum would be left");
-            reasons.AddRange(replaced.Select(voter =>
-                $"Node {voter.Id} has a new directory, and the vote is still its old one's: take it away with "
-                + $"kafka-metadata-quorum remove-controller --controller-id {voter.Id} --controller-directory-id={Uuid.ToText(voter.DirectoryId)}"));
-        }
-
-        return new RestartSafety(reasons.ToImmutable(), interrupted);
+        return (atRisk, interrupted);
     }
+
+    private static string ExplainReplacedVoter(ReplicaKey voter) =>
+        $"Node {voter.Id} has a new directory, and the vote is still its old one's: take it away with "
+        + $"kafka-metadata-quorum remove-controller --controller-id {voter.Id} --controller-directory-id={Uuid.ToText(voter.DirectoryId)}";
 
     private static bool IsIn(MetadataImage image, int brokerId) =>
         image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && !broker.InControlledShutdown;

@@ -8,18 +8,40 @@ namespace Milena.Host.Ldap;
 internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
 {
     /// <summary>The names in these values. A value that does not match the pattern has none.</summary>
-    public IEnumerable<string> NamesIn(IEnumerable<string> values) => Pattern is null
-        ? values
-        : values.Select(value => Pattern.Match(value)).Where(match => match.Success).Select(match => Unescape(match.Groups[1].Value));
+    public IEnumerable<string> NamesIn(IEnumerable<string> values)
+    {
+        if (Pattern is null)
+        {
+            return values;
+        }
 
-    /// <summary>The filter for entries with this very value (RFC 4515). No character of the value has a meaning in it.</summary>
-    public string FilterFor(string value) =>
-        $"({Type}={string.Concat(Encoding.UTF8.GetBytes(value).Select(octet => $@"\{Convert.ToHexString([octet])}"))})";
+        return values
+            .Select(value => Pattern.Match(value))
+            .Where(match => match.Success)
+            .Select(match => Unescape(match.Groups[1].Value));
+    }
 
-    /// <summary>A distinguished name has <c>\,</c> or <c>\2C</c> for a comma (RFC 4514), and the name with which its user logs in has not.</summary>
-    private static string Unescape(string text) => Escape().Replace(text, match => match.Groups["letter"] is { Success: true } letter
-        ? letter.Value
-        : Encoding.UTF8.GetString(Convert.FromHexString(match.Value.Replace(@"\", "", StringComparison.Ordinal))));
+    /// <summary>The filter for entries with exactly this value (RFC 4515). Every byte is escaped against injection.</summary>
+    public string FilterFor(string value)
+    {
+        var escapedBytes = Encoding.UTF8.GetBytes(value).Select(octet => $@"\{Convert.ToHexString([octet])}");
+        return $"({Type}={string.Concat(escapedBytes)})";
+    }
+
+    /// <summary>A distinguished name escapes a comma as <c>\,</c> or <c>\2C</c> (RFC 4514). A login name does not.</summary>
+    private static string Unescape(string text) => Escape().Replace(text, DecodeEscape);
+
+    private static string DecodeEscape(Match escape)
+    {
+        var letter = escape.Groups["letter"];
+        if (letter.Success)
+        {
+            return letter.Value;
+        }
+
+        var hexDigits = escape.Value.Replace(@"\", "", StringComparison.Ordinal);
+        return Encoding.UTF8.GetString(Convert.FromHexString(hexDigits));
+    }
 
     [GeneratedRegex(@"(?:\\[0-9A-Fa-f]{2})+|\\(?<letter>.)")]
     private static partial Regex Escape();

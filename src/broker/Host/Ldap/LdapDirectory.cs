@@ -6,7 +6,7 @@ using Milena.Settings;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>A node's directory. It judges a password by finding the user's entry, and logging in as that entry.</summary>
+/// <summary>A node's LDAP directory. It verifies a password by finding the user's entry, and binding as that entry.</summary>
 internal sealed partial class LdapDirectory : IPasswords
 {
     /// <summary>Each login that is under way has a thread. Further ones wait.</summary>
@@ -38,7 +38,7 @@ internal sealed partial class LdapDirectory : IPasswords
         }
     }
 
-    /// <summary>Null where the directory only judges passwords.</summary>
+    /// <summary>Null where the directory only verifies passwords.</summary>
     public LdapGroups? Groups { get; }
 
     /// <returns>Null if the settings name no directory.</returns>
@@ -58,12 +58,7 @@ internal sealed partial class LdapDirectory : IPasswords
             await _logins.Writer.WriteAsync(true, cancellation);
             try
             {
-                // A directory also finds ALICE as alice. That spelling would escape the rules that deny User:alice, and its groups.
-                return await LdapSession.RunAsync(
-                    _settings,
-                    session => session.Search(_settings.Users, user) is [var entry] && entry.Names.Contains(user)
-                        && session.TryBind(entry.DistinguishedName, password),
-                    cancellation);
+                return await LdapSession.RunAsync(_settings, session => TryBindAsUser(session, user, password), cancellation);
             }
             finally
             {
@@ -81,6 +76,19 @@ internal sealed partial class LdapDirectory : IPasswords
         }
 
         static bool IsUsable(string text) => text.Length is > 0 and <= MaxLength && !text.Contains('\0', StringComparison.Ordinal);
+    }
+
+    private bool TryBindAsUser(LdapSession session, string user, string password)
+    {
+        var entries = session.Search(_settings.Users, user);
+
+        // A directory also finds ALICE as alice. That spelling would escape the ACLs that deny User:alice or her groups.
+        if (entries is not [var entry] || !entry.Names.Contains(user))
+        {
+            return false;
+        }
+
+        return session.TryBind(entry.DistinguishedName, password);
     }
 
     private void LogFailure(string reason)

@@ -5,7 +5,7 @@ using Milena.Security.Rules;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>The groups of all users of a directory, in memory, read again at an interval. No decision waits for the directory.</summary>
+/// <summary>Caches the LDAP groups of all users, and refreshes them periodically. Authorization never waits for LDAP.</summary>
 internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider time, ILogger log) : IUserGroups, INodeService
 {
     /// <summary>How long the node's start waits for the first reading.</summary>
@@ -25,15 +25,22 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     public string Name => "ldap-groups";
 
-    public IReadOnlyList<string>? Of(string user) =>
-        _last is { ByUser: { } byUser } last && (last.FailingSince is not { } since || time.GetElapsedTime(since) < settings.RetryTimeout)
-            ? byUser.GetValueOrDefault(user) ?? []
-            : null;
+    public IReadOnlyList<string>? Of(string user)
+    {
+        if (FindValidGroups() is not { } groupsByUser)
+        {
+            return null;
+        }
+
+        return groupsByUser.GetValueOrDefault(user) ?? [];
+    }
 
     /// <summary>The node starts without the directory too: its brokers and super users do not depend on it.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
-        var token = (_stopping = new CancellationTokenSource()).Token;
+        var source = new CancellationTokenSource();
+        _stopping = source;
+        var token = source.Token;
         _reading = SupervisedLoop.Restarts((error, _) => Fail(error.Message)).Start(() => KeepReadingAsync(token), token);
         await _tried.Task.WaitAsync(StartTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -41,7 +48,11 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     public async Task StopAsync()
     {
         using var stopping = Interlocked.Exchange(ref _stopping, null);
-        await (stopping?.CancelAsync() ?? Task.CompletedTask);
+        if (stopping is not null)
+        {
+            await stopping.CancelAsync();
+        }
+
         await _reading;
     }
 
@@ -51,11 +62,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         try
         {
             var entries = await LdapSession.RunAsync(settings, session => session.Search(settings.Groups ?? settings.Users), cancellation);
-            var pairs = from entry in entries
-                        from name in entry.Names
-                        from link in entry.Links
-                        select settings.Groups is null ? (User: name, Group: link) : (User: link, Group: name);
-            var byUser = pairs.Distinct().GroupBy(pair => pair.User, pair => pair.Group).ToDictionary(group => group.Key, group => group.ToArray());
+            var byUser = IndexGroupsByUser(entries);
             if (byUser.Count == 0)
             {
                 // A directory shows nothing to a node that has lost its right to read. Believing that would lift all rules that deny groups.
@@ -75,22 +82,53 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         }
     }
 
+    private Dictionary<string, string[]> IndexGroupsByUser(List<LdapEntry> entries)
+    {
+        var areUserEntries = settings.Groups is null;
+        var memberships =
+            from entry in entries
+            from name in entry.Names
+            from link in entry.Links
+            select areUserEntries ? (User: name, Group: link) : (User: link, Group: name);
+        return memberships
+            .Distinct()
+            .GroupBy(membership => membership.User, membership => membership.Group)
+            .ToDictionary(groups => groups.Key, groups => groups.ToArray());
+    }
+
+    /// <returns>Null if the groups are unknown, or if refreshing them has failed for too long.</returns>
+    private Dictionary<string, string[]>? FindValidGroups()
+    {
+        var reading = _last;
+        var hasExpired = reading.FailingSince is { } since && time.GetElapsedTime(since) >= settings.RetryTimeout;
+        return hasExpired ? null : reading.ByUser;
+    }
+
     private async Task KeepReadingAsync(CancellationToken stopping)
     {
         while (true)
         {
             var isRead = await ReadAsync(stopping);
             _tried.TrySetResult();
-            await Task.Delay(isRead || settings.RefreshInterval < RetryInterval ? settings.RefreshInterval : RetryInterval, time, stopping);
+            var delay = settings.RefreshInterval;
+            if (!isRead && RetryInterval < delay)
+            {
+                delay = RetryInterval;
+            }
+
+            await Task.Delay(delay, time, stopping);
         }
     }
 
     private void Fail(string reason)
     {
         _last = _last with { FailingSince = _last.FailingSince ?? time.GetTimestamp() };
-        var effect = Of("") is null
-            ? "No group of it gives a permission, and ACLs that deny a group hold for all users"
-            : "The groups from before count until ldap.retry.timeout.ms is over";
+        var effect = "The groups from before count until ldap.retry.timeout.ms is over";
+        if (FindValidGroups() is null)
+        {
+            effect = "No group of it gives a permission, and ACLs that deny a group hold for all users";
+        }
+
         LogStateChange(effect + reason, () => AreNotRead(log, reason, effect));
     }
 

@@ -5,10 +5,10 @@ using Milena.Wire;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>Carries one connection of the LDAP library from a port of 127.0.0.1 to a server.</summary>
+/// <summary>Relays one connection of the LDAP library from a port of 127.0.0.1 to a server.</summary>
 /// <remarks>
-/// Outside of Windows the library cannot time out a login, and trusts what the machine's <c>ldap.conf</c> says. With the socket in the node's
-/// hands, each wait has an end, and certificates are checked as everywhere else.
+/// Outside of Windows the library cannot time out a login, and trusts what the machine's <c>ldap.conf</c> says.
+/// Because the node owns the socket, each wait has a timeout, and certificates are checked as everywhere else.
 /// </remarks>
 internal static class LdapRelay
 {
@@ -17,25 +17,23 @@ internal static class LdapRelay
     /// <exception cref="IOException">The server cannot be reached, is not trusted, or does not respond in time.</exception>
     public static async Task<T> RunAsync<T>(LdapServer server, LdapSettings settings, Func<int, Action, T> work, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
-            limit.CancelAfter(settings.ConnectTimeout);
+            timeout.CancelAfter(settings.ConnectTimeout);
             using var socket = new TcpClient();
             socket.Client.TryDisableDelay();
-            await socket.ConnectAsync(server.Host, server.Port, limit.Token);
-            await using var far = server.Tls is { } tls
-                ? await ClientTls.OpenAsync(socket.GetStream(), server.Host, tls, limit.Token)
-                : socket.GetStream();
+            await socket.ConnectAsync(server.Host, server.Port, timeout.Token);
+            await using var serverStream = await OpenStreamAsync(socket, server, timeout.Token);
             using var listener = new TcpListener(IPAddress.Loopback, 0);
             listener.Start(1);
             var port = ((IPEndPoint)listener.LocalEndpoint).Port;
-            limit.CancelAfter(settings.ReadTimeout);
-            var working = OwnThreads.Run(() => work(port, () => limit.CancelAfter(settings.ReadTimeout)));
-            await RelayAsync(listener, far, working, limit.Token);
-            return await working;
+            timeout.CancelAfter(settings.ReadTimeout);
+            var workTask = OwnThreads.Run(() => work(port, () => timeout.CancelAfter(settings.ReadTimeout)));
+            await RelayAsync(listener, serverStream, workTask, timeout.Token);
+            return await workTask;
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException && limit.IsCancellationRequested)
+        catch (Exception e) when (e is IOException or OperationCanceledException && timeout.IsCancellationRequested)
         {
             cancellation.ThrowIfCancellationRequested();
             throw new IOException("it does not respond in time", e);
@@ -46,24 +44,37 @@ internal static class LdapRelay
         }
     }
 
-    /// <summary>Ends when the work, either side or the time does. The library then finds its connection closed, and reports that.</summary>
-    private static async Task RelayAsync(TcpListener listener, Stream far, Task working, CancellationToken limit)
+    private static async Task<Stream> OpenStreamAsync(TcpClient socket, LdapServer server, CancellationToken cancellation)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(limit);
-        var carrying = CopyAsync();
-        await Task.WhenAny(carrying, working);
-        await ending.CancelAsync();
-        await carrying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (server.Tls is not { } tls)
+        {
+            return socket.GetStream();
+        }
+
+        return await ClientTls.OpenAsync(socket.GetStream(), server.Host, tls, cancellation);
+    }
+
+    /// <summary>
+    /// Ends when the work completes, either side closes, or the timeout expires. The library then finds its connection
+    /// closed, and reports that.
+    /// </summary>
+    private static async Task RelayAsync(TcpListener listener, Stream serverStream, Task workTask, CancellationToken timeout)
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(timeout);
+        var copyTask = CopyBothWaysAsync();
+        await Task.WhenAny(copyTask, workTask);
+        await stopping.CancelAsync();
+        await copyTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         listener.Stop();
 
-        async Task CopyAsync()
+        async Task CopyBothWaysAsync()
         {
-            using var near = await listener.AcceptTcpClientAsync(ending.Token);
-            near.Client.TryDisableDelay();
-            var stream = near.GetStream();
-            Task[] copies = [stream.CopyToAsync(far, ending.Token), far.CopyToAsync(stream, ending.Token)];
+            using var library = await listener.AcceptTcpClientAsync(stopping.Token);
+            library.Client.TryDisableDelay();
+            var libraryStream = library.GetStream();
+            Task[] copies = [libraryStream.CopyToAsync(serverStream, stopping.Token), serverStream.CopyToAsync(libraryStream, stopping.Token)];
             await Task.WhenAny(copies);
-            await ending.CancelAsync();
+            await stopping.CancelAsync();
             await Task.WhenAll(copies);
         }
     }

@@ -17,12 +17,12 @@ internal sealed class LdapSession
     private readonly LdapServer _server;
     private readonly Action _responded;
 
-    private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action responded)
+    private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action resetTimeout)
     {
         _connection = connection;
         _settings = settings;
         _server = server;
-        _responded = responded;
+        _responded = resetTimeout;
     }
 
     /// <exception cref="StartupException">The system lacks the native library.</exception>
@@ -30,7 +30,7 @@ internal sealed class LdapSession
     {
         try
         {
-            Prepare(1).Dispose();
+            Prepare(port: 1).Dispose();
         }
         catch (Exception e) when (e is DllNotFoundException or TypeInitializationException)
         {
@@ -49,7 +49,7 @@ internal sealed class LdapSession
         {
             try
             {
-                return await LdapRelay.RunAsync(server, settings, (port, responded) => Run(port, settings, server, responded, work), cancellation);
+                return await LdapRelay.RunAsync(server, settings, (port, resetTimeout) => Run(port, settings, server, resetTimeout, work), cancellation);
             }
             catch (IOException e)
             {
@@ -76,15 +76,11 @@ internal sealed class LdapSession
         }
     }
 
-    /// <summary>All entries, or an exception: a part of them could lack a group that a rule denies.</summary>
+    /// <summary>Returns all entries, or throws: a partial result could lack a group that an ACL denies.</summary>
     /// <param name="name">Limits the search to entries with this name, and leaves their links out.</param>
     public List<LdapEntry> Search(LdapSearch search, string? name = null)
     {
-        var request = new SearchRequest(
-            string.Join(',', new[] { search.Base, _server.Root }.Where(part => part.Length > 0)),
-            $"(&{search.Filter}{(name is null ? "" : search.Name.FilterFor(name))})",
-            (SearchScope)search.Scope,
-            name is null ? [search.Name.Type, search.Links.Type] : [search.Name.Type]);
+        var request = CreateSearchRequest(search, name);
         var page = new PageResultRequestControl(_settings.PageSize);
         if (page.PageSize > 0 && name is null)
         {
@@ -109,9 +105,22 @@ internal sealed class LdapSession
         return entries;
     }
 
+    private SearchRequest CreateSearchRequest(LdapSearch search, string? name)
+    {
+        var searchBase = string.Join(',', new[] { search.Base, _server.Root }.Where(part => part.Length > 0));
+        var scope = (SearchScope)search.Scope;
+        if (name is null)
+        {
+            return new SearchRequest(searchBase, $"(&{search.Filter})", scope, [search.Name.Type, search.Links.Type]);
+        }
+
+        var filter = $"(&{search.Filter}{search.Name.FilterFor(name)})";
+        return new SearchRequest(searchBase, filter, scope, [search.Name.Type]);
+    }
+
     private static LdapConnection Prepare(int port) => new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
 
-    private static T Run<T>(int port, LdapSettings settings, LdapServer server, Action responded, Func<LdapSession, T> work)
+    private static T Run<T>(int port, LdapSettings settings, LdapServer server, Action resetTimeout, Func<LdapSession, T> work)
     {
         try
         {
@@ -121,7 +130,7 @@ internal sealed class LdapSession
             connection.SessionOptions.ProtocolVersion = 3;
             // A referral could send the node's login to any host.
             connection.SessionOptions.ReferralChasing = ReferralChasingOptions.None;
-            var session = new LdapSession(connection, settings, server, responded);
+            var session = new LdapSession(connection, settings, server, resetTimeout);
             if (settings.User.Length == 0)
             {
                 connection.Bind();
@@ -148,6 +157,7 @@ internal sealed class LdapSession
             throw new IOException($"it sends only a part of {entry.DistinguishedName}: set ldap.search.mode=USERS");
         }
 
-        return [.. attribute.NamesIn(entry.Attributes[attribute.Type]?.GetValues(typeof(string)).Cast<string>() ?? [])];
+        var values = entry.Attributes[attribute.Type]?.GetValues(typeof(string)) ?? [];
+        return [.. attribute.NamesIn(values.Cast<string>())];
     }
 }

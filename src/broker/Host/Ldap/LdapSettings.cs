@@ -26,13 +26,15 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
 {
     public const string Url = "ldap.java.naming.provider.url";
 
+    private const int DefaultLdapsPort = 636;
+
     private static readonly string[] TlsSettings =
     [
         "ldap.ssl.truststore.location", "ldap.ssl.truststore.password", "ldap.ssl.truststore.type", "ldap.ssl.truststore.certificates",
         "ldap.ssl.endpoint.identification.algorithm",
     ];
 
-    /// <summary>False where the directory only judges passwords.</summary>
+    /// <summary>False where the directory only verifies passwords.</summary>
     public bool ReadsGroups { get; init; }
 
     /// <summary>0 for searches without pages.</summary>
@@ -51,33 +53,15 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
     /// <exception cref="StartupException">A setting cannot be used.</exception>
     public static LdapSettings? Read(StaticSettings settings, TimeProvider time)
     {
-        if (settings.GetString(Url).Split(' ', StringSplitOptions.RemoveEmptyEntries) is not [_, ..] addresses)
+        var addresses = settings.GetString(Url).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (addresses.Length == 0)
         {
             return null;
         }
 
-        var isAnonymous = settings.GetString("ldap.java.naming.security.authentication").Equals("none", StringComparison.OrdinalIgnoreCase);
-        var (user, password) = isAnonymous
-            ? ("", "")
-            : (settings.GetString("ldap.java.naming.security.principal"), settings.Find("ldap.java.naming.security.credentials") ?? "");
-        if (user.Length > 0 && password.Length == 0)
-        {
-            // A directory would take the node for an anonymous client, and might show it fewer groups.
-            throw new StartupException("ldap.java.naming.security.principal needs a password in ldap.java.naming.security.credentials.");
-        }
-
-        var users = new LdapSearch(
-            settings.GetString("ldap.user.search.base"),
-            settings.GetInt("ldap.user.search.scope"),
-            FilterOf("ldap.user.object.class", "ldap.user.search.filter"),
-            new LdapAttribute(settings.GetString("ldap.user.name.attribute"), null),
-            AttributeOf("ldap.user.memberof.attribute", "ldap.user.memberof.attribute.pattern"));
-        var groups = settings.GetString("ldap.search.mode").Equals("USERS", StringComparison.OrdinalIgnoreCase) ? null : new LdapSearch(
-            settings.GetString("ldap.group.search.base"),
-            settings.GetInt("ldap.group.search.scope"),
-            FilterOf("ldap.group.object.class", "ldap.group.search.filter"),
-            AttributeOf("ldap.group.name.attribute", "ldap.group.name.attribute.pattern"),
-            AttributeOf("ldap.group.member.attribute", "ldap.group.member.attribute.pattern"));
+        var (user, password) = ReadCredentials(settings);
+        var users = ReadUserSearch(settings);
+        var groups = ReadGroupSearch(settings);
         return new LdapSettings([.. addresses.Select(address => ServerOf(address, settings, time))], user, password, users, groups)
         {
             ReadsGroups = settings.GetBool("ldap.group.authorization.enable") && settings.GetString("authorizer.class.name").Trim().Length > 0,
@@ -87,18 +71,66 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
             RefreshInterval = settings.GetMs("ldap.refresh.interval.ms"),
             RetryTimeout = settings.GetMs("ldap.retry.timeout.ms"),
         };
-
-        string FilterOf(string type, string filter) => $"(objectClass={settings.GetString(type)})" + settings.GetString(filter) switch
-        {
-            var text and ("" or ['(', ..]) => text,
-            var bare => $"({bare})",
-        };
-
-        LdapAttribute AttributeOf(string name, string pattern) => new(settings.GetString(name), PatternOf(pattern, settings.GetString(pattern)));
     }
 
     /// <summary>Without secrets.</summary>
     public override string ToString() => string.Join(", ", Servers);
+
+    private static (string User, string Password) ReadCredentials(StaticSettings settings)
+    {
+        var authentication = settings.GetString("ldap.java.naming.security.authentication");
+        if (authentication.Equals("none", StringComparison.OrdinalIgnoreCase))
+        {
+            return ("", "");
+        }
+
+        var user = settings.GetString("ldap.java.naming.security.principal");
+        var password = settings.Find("ldap.java.naming.security.credentials") ?? "";
+        if (user.Length > 0 && password.Length == 0)
+        {
+            // A directory would take the node for an anonymous client, and might show it fewer groups.
+            throw new StartupException("ldap.java.naming.security.principal needs a password in ldap.java.naming.security.credentials.");
+        }
+
+        return (user, password);
+    }
+
+    private static LdapSearch ReadUserSearch(StaticSettings settings) => new(
+        settings.GetString("ldap.user.search.base"),
+        settings.GetInt("ldap.user.search.scope"),
+        ReadFilter(settings, "ldap.user.object.class", "ldap.user.search.filter"),
+        new LdapAttribute(settings.GetString("ldap.user.name.attribute"), Pattern: null),
+        ReadAttribute(settings, "ldap.user.memberof.attribute", "ldap.user.memberof.attribute.pattern"));
+
+    private static LdapSearch? ReadGroupSearch(StaticSettings settings)
+    {
+        if (settings.GetString("ldap.search.mode").Equals("USERS", StringComparison.OrdinalIgnoreCase))
+        {
+            return null;
+        }
+
+        return new LdapSearch(
+            settings.GetString("ldap.group.search.base"),
+            settings.GetInt("ldap.group.search.scope"),
+            ReadFilter(settings, "ldap.group.object.class", "ldap.group.search.filter"),
+            ReadAttribute(settings, "ldap.group.name.attribute", "ldap.group.name.attribute.pattern"),
+            ReadAttribute(settings, "ldap.group.member.attribute", "ldap.group.member.attribute.pattern"));
+    }
+
+    private static string ReadFilter(StaticSettings settings, string classSetting, string filterSetting)
+    {
+        var objectClass = settings.GetString(classSetting);
+        var filter = settings.GetString(filterSetting);
+        if (filter.Length > 0 && !filter.StartsWith('('))
+        {
+            filter = $"({filter})";
+        }
+
+        return $"(objectClass={objectClass}){filter}";
+    }
+
+    private static LdapAttribute ReadAttribute(StaticSettings settings, string nameSetting, string patternSetting) =>
+        new(settings.GetString(nameSetting), PatternOf(patternSetting, settings.GetString(patternSetting)));
 
     private static LdapServer ServerOf(string address, StaticSettings settings, TimeProvider time)
     {
@@ -109,10 +141,15 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
 
         try
         {
-            var tls = uri.Scheme == "ldaps" || settings.Find("ldap.java.naming.security.protocol") is not null
-                ? new CertificateStores(TlsOptions.From(name => TlsSettings.Contains($"ldap.{name}") ? settings.Find($"ldap.{name}") : null), time)
-                : null;
-            return new LdapServer(uri.IdnHost, uri.Port < 0 ? 636 : uri.Port, Uri.UnescapeDataString(uri.AbsolutePath.TrimStart('/')), tls);
+            CertificateStores? tls = null;
+            if (uri.Scheme == "ldaps" || settings.Find("ldap.java.naming.security.protocol") is not null)
+            {
+                tls = new CertificateStores(TlsOptions.From(name => FindTlsSetting(settings, $"ldap.{name}")), time);
+            }
+
+            var port = uri.Port < 0 ? DefaultLdapsPort : uri.Port;
+            var root = Uri.UnescapeDataString(uri.AbsolutePath.TrimStart('/'));
+            return new LdapServer(uri.IdnHost, port, root, tls);
         }
         catch (FormatException e)
         {
@@ -120,15 +157,22 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
         }
     }
 
+    private static string? FindTlsSetting(StaticSettings settings, string name) =>
+        TlsSettings.Contains(name) ? settings.Find(name) : null;
+
     private static Regex? PatternOf(string name, string text)
     {
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
         try
         {
             // Directories differ in whether they write cn= or CN=.
-            var pattern = text.Length == 0
-                ? null
-                : new Regex($@"\A(?:{text})\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
-            if (pattern?.GetGroupNumbers() is [_])
+            var pattern = new Regex($@"\A(?:{text})\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
+            var hasCaptureGroup = pattern.GetGroupNumbers().Length > 1;
+            if (!hasCaptureGroup)
             {
                 throw new StartupException($"{name} needs brackets around the name, as in uid=([^,]+),ou=users,.*");
             }

@@ -28,7 +28,9 @@ internal static class AdvertisedAddress
         }
 
         var address = listener.AdvertisedWith(port);
-        if (await WhyNotReachedAsync(address, await ResolveAsync(address), time) is { } reason)
+        var ipAddresses = await ResolveAsync(address);
+        var reason = await WhyNotReachedAsync(address, ipAddresses, time);
+        if (reason is not null)
         {
             NodeLog.AdvertisedInVain(logger, address.ToString(), reason);
         }
@@ -50,11 +52,11 @@ internal static class AdvertisedAddress
 
     private static async Task<string?> WhyNotReachedAsync(HostPort address, IPAddress[] addresses, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(Timeout, time);
+        using var timeout = new CancellationTokenSource(Timeout, time);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(addresses, address.Port, limit.Token);
+            await client.ConnectAsync(addresses, address.Port, timeout.Token);
             return null;
         }
         catch (SocketException e)

@@ -20,6 +20,8 @@ namespace Milena.Host;
 /// <summary>The Kafka listeners of a node and their limits, first by its configuration, and later by the cluster's settings for it.</summary>
 internal sealed class ClientListeners : IAsyncDisposable
 {
+    private const short PlaintextProtocol = 0;
+
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
@@ -67,9 +69,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         Gateway = new GatewayServices(
             dispatcher, BrokerEndPoint.ClusterListener, _settings, _budget, _disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
         {
-            Closed = () => _running.Exists(running => running.Listener.SecurityProtocol == 0)
-                ? null
-                : "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners",
+            Closed = FindGatewayRejection,
         };
     }
 
@@ -78,6 +78,9 @@ internal sealed class ClientListeners : IAsyncDisposable
     {
         /// <summary>Whether the socket can stay for that listener: only the advertised address may differ.</summary>
         public bool Serves(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
+
+        public BrokerEndPoint ToAdvertisedEndPoint() =>
+            new(Listener.Name, Listener.Advertised.Host, Listener.AdvertisedWith(Port).Port, Listener.SecurityProtocol);
     }
 
     /// <summary>The listeners' names and the addresses they really have.</summary>
@@ -111,7 +114,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <inheritdoc cref="ListenerSecurity.CertificateEnds"/>
     public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateEnds;
 
-    /// <summary>The way in for clients of this process; null until all ports are bound.</summary>
+    /// <summary>The listener for clients in this process; null until all ports are bound.</summary>
     public InProcessListener? InProcess { get; private set; }
 
     /// <summary>Whether clients are accepted.</summary>
@@ -127,16 +130,14 @@ internal sealed class ClientListeners : IAsyncDisposable
         InProcess!.Open();
         IsOpen = true;
         _changes.Writer.TryWrite(true);
-        _following = SupervisedLoop.Restarts(TryAgain).WithBackoff(MinBackoff, MaxBackoff, _time).Start(KeepFollowingAsync, _stopping.Token);
+        _following = SupervisedLoop.Restarts(ScheduleRetry).WithBackoff(MinBackoff, MaxBackoff, _time).Start(RunReconcileLoopAsync, _stopping.Token);
 
-        async Task KeepFollowingAsync()
+        async Task RunReconcileLoopAsync()
         {
             await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
             {
                 var failure = await FollowAsync();
-                advertise([.. _running.Select(running => new BrokerEndPoint(
-                    running.Listener.Name, running.Listener.Advertised.Host, running.Listener.AdvertisedWith(running.Port).Port,
-                    running.Listener.SecurityProtocol))]);
+                advertise([.. _running.Select(running => running.ToAdvertisedEndPoint())]);
                 if (failure is not null)
                 {
                     throw failure;
@@ -144,7 +145,7 @@ internal sealed class ClientListeners : IAsyncDisposable
             }
         }
 
-        void TryAgain(Exception error, TimeSpan pause)
+        void ScheduleRetry(Exception error, TimeSpan pause)
         {
             _changes.Writer.TryWrite(true);
             NodeLog.ListenersNotChanged(_log, pause, error.Message);
@@ -157,25 +158,27 @@ internal sealed class ClientListeners : IAsyncDisposable
     {
         try
         {
-            var wanted = _wanted.In(image);
+            var desired = _wanted.In(image);
             var running = _running;
-            var own = _wanted.Fixed;
-            if (!wanted.Contains(own))
+            var fixedListener = _wanted.Fixed;
+            if (!desired.Contains(fixedListener))
             {
-                return $"Brokers and this node's services use the listener {own.Name}://{own.Bind} ({own.Protocol}, advertised as {own.Advertised}). "
+                return $"Brokers and this node's services use the listener {fixedListener.Name}://{fixedListener.Bind} ({fixedListener.Protocol}, advertised as {fixedListener.Advertised}). "
                     + "Keep it as it is, or change it in the configuration and restart.";
             }
 
-            if (running.Exists(active => active.Listener.Name == askedAt && !wanted.Any(active.Serves)))
+            var closing = running.FindAll(active => !desired.Any(active.Serves));
+            if (closing.Exists(active => active.Listener.Name == askedAt))
             {
                 return $"The change would close the listener {askedAt} before it responds. Ask at another listener.";
             }
 
             var security = CreateSecurity(NullLogger.Instance);
-            foreach (var added in wanted.Where(listener => !running.Exists(active => active.Serves(listener))))
+            foreach (var added in desired.Where(listener => !running.Exists(active => active.Serves(listener))))
             {
                 security.Secure(_settings, added, image);
-                if (!running.Exists(active => active.Port == added.Bind.Port && !wanted.Any(active.Serves)))
+                var reusesFreedPort = closing.Exists(active => active.Port == added.Bind.Port);
+                if (!reusesFreedPort)
                 {
                     Probe(added);
                 }
@@ -202,7 +205,8 @@ internal sealed class ClientListeners : IAsyncDisposable
         lock (_ending)
         {
             IsOpen = false;
-            return _hangingUp ??= CloseAllAsync();
+            _hangingUp ??= CloseAllAsync();
+            return _hangingUp;
         }
 
         async Task CloseAllAsync()
@@ -212,6 +216,17 @@ internal sealed class ClientListeners : IAsyncDisposable
             _stopping.Dispose();
             await Task.WhenAll(_running.Select(running => running.Socket.DisposeAsync().AsTask()));
         }
+    }
+
+    /// <summary>Akka remoting has no authentication, so the gateway is open only while a plaintext listener is.</summary>
+    private string? FindGatewayRejection()
+    {
+        if (_running.Exists(running => running.Listener.SecurityProtocol == PlaintextProtocol))
+        {
+            return null;
+        }
+
+        return "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners";
     }
 
     private static NetworkSettings SettingsOf(NodeConfiguration configuration, AuditTrail? audit)
@@ -250,19 +265,19 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
     }
 
-    private static StartupException Taken(Listener listener, SocketException cause, string how) =>
-        new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {how}.");
+    private static StartupException Taken(Listener listener, SocketException cause, string remedy) =>
+        new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {remedy}.");
 
     private ListenerSecurity CreateSecurity(ILogger log) => new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);
 
     private async Task BindAllAsync()
     {
         var addresses = new AddressLimits(_quota, _logs);
-        Limit(MetadataImage.Empty);
-        _metadata.Observe(change => Limit(change.Image));
+        ApplyConnectionLimits(MetadataImage.Empty);
+        _metadata.Observe(change => ApplyConnectionLimits(change.Image));
         foreach (var listener in _configuration.Listeners)
         {
-            await BindAsync(listener, MetadataImage.Empty, "with --listen");
+            await BindListenerAsync(listener, MetadataImage.Empty, "with --listen");
         }
 
         _metadata.Observe(change =>
@@ -275,30 +290,30 @@ internal sealed class ClientListeners : IAsyncDisposable
         });
         _security.Change(_metadata.Current);
         // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with this node's own login.
-        var (own, port, _) = _running.First(running => running.Listener == _wanted.Fixed);
+        var (fixedListener, port, _) = _running.First(running => running.Listener == _wanted.Fixed);
         InProcess = new InProcessListener(
-            own.Name, own.Advertised.Host, own.AdvertisedWith(port).Port, _dispatcher, _disk.RunAsync, _logs.CreateLogger("Milena.Network"));
+            fixedListener.Name, fixedListener.Advertised.Host, fixedListener.AdvertisedWith(port).Port, _dispatcher, _disk.RunAsync, _logs.CreateLogger("Milena.Network"));
 
-        void Limit(MetadataImage image)
+        void ApplyConnectionLimits(MetadataImage image)
         {
             _quota.Change(LimitsOf(image));
             _ = addresses.ChangeAsync(_configs.BrokerValue(image, "max.connections.per.ip.overrides") ?? "");
         }
     }
 
-    /// <param name="how">How the operator chooses another address.</param>
+    /// <param name="remedy">How the operator chooses another address.</param>
     /// <exception cref="StartupException">The address is taken, or the listener's settings cannot be used.</exception>
-    private async Task<Running> BindAsync(Listener listener, MetadataImage image, string how)
+    private async Task<Running> BindListenerAsync(Listener listener, MetadataImage image, string remedy)
     {
         try
         {
             // As in Kafka, where brokers and clients share a listener, brokers are held to the limits of clients.
-            var own = _settings with
+            var settings = _settings with
             {
                 IsForBrokers = _configuration.Listeners.Count > 1 && listener.Name == ReplicationSettings.From(_configs).ListenerName
             };
             var socket = await KafkaListener.BindAsync(
-                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(own, listener, image), _quota, _budget, _disk.RunAsync,
+                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(settings, listener, image), _quota, _budget, _disk.RunAsync,
                 _time, _logs);
             var running = new Running(listener, socket.EndPoint.Port, socket);
             _running = _running.Add(running);
@@ -306,7 +321,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
         catch (SocketException e)
         {
-            throw Taken(listener, e, how);
+            throw Taken(listener, e, remedy);
         }
     }
 
@@ -315,31 +330,31 @@ internal sealed class ClientListeners : IAsyncDisposable
     private async Task<StartupException?> FollowAsync()
     {
         var image = _metadata.Current;
-        List<Listener> wanted;
+        List<Listener> desired;
         try
         {
-            wanted = [_wanted.Fixed, .. _wanted.In(image).Where(listener => listener.Name != _wanted.Fixed.Name)];
+            desired = [_wanted.Fixed, .. _wanted.In(image).Where(listener => listener.Name != _wanted.Fixed.Name)];
         }
         catch (StartupException e)
         {
             return e;
         }
 
-        foreach (var gone in _running.Where(running => !wanted.Exists(running.Serves)))
+        foreach (var removed in _running.Where(running => !desired.Exists(running.Serves)))
         {
-            _running = _running.Remove(gone);
-            _security.Forget(gone.Listener);
-            await gone.Socket.DisposeAsync();
-            NodeLog.ListenerChanged(_log, gone.Listener.Name, "it is closed, as the cluster's settings for this broker say");
+            _running = _running.Remove(removed);
+            _security.Forget(removed.Listener);
+            await removed.Socket.DisposeAsync();
+            NodeLog.ListenerChanged(_log, removed.Listener.Name, "it is closed, as the cluster's settings for this broker say");
         }
 
-        _running = _running.ConvertAll(running => running with { Listener = wanted.First(running.Serves) });
+        _running = _running.ConvertAll(running => running with { Listener = desired.First(running.Serves) });
         StartupException? failure = null;
-        foreach (var listener in wanted.Except(_running.Select(running => running.Listener)))
+        foreach (var listener in desired.Except(_running.Select(running => running.Listener)))
         {
             try
             {
-                var added = await BindAsync(listener, image, "in listeners");
+                var added = await BindListenerAsync(listener, image, "in listeners");
                 if (IsOpen)
                 {
                     added.Socket.Open();
@@ -361,8 +376,8 @@ internal sealed class ClientListeners : IAsyncDisposable
 
     private ConnectionLimits LimitsOf(MetadataImage image)
     {
-        int Number(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
-        return new ConnectionLimits(Number("max.connections"), Number("max.connections.per.ip"), Number("max.connection.creation.rate"))
+        int ReadInt(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
+        return new ConnectionLimits(ReadInt("max.connections"), ReadInt("max.connections.per.ip"), ReadInt("max.connection.creation.rate"))
             .Within(FileDescriptors.Limit);
     }
 }

@@ -16,8 +16,8 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
     /// <exception cref="StartupException">The settings are malformed, or do not fit each other.</exception>
     public IReadOnlyList<Listener> In(MetadataImage image)
     {
-        var set = image.ConfigOf(ConfigResource.Broker(configuration.NodeId));
-        if (!ListenerSettings.Defining.Any(set.ContainsKey))
+        var dynamicSettings = image.ConfigOf(ConfigResource.Broker(configuration.NodeId));
+        if (!ListenerSettings.Defining.Any(dynamicSettings.ContainsKey))
         {
             return configuration.Listeners;
         }
@@ -25,9 +25,9 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
         var settings = configuration.Kafka.SetNames.ToDictionary(name => name, configuration.Kafka.GetString);
         // The configuration may have named its listener with --listen.
         settings["listeners"] = string.Join(',', configuration.Listeners.Select(listener => $"{listener.Name}://{listener.Bind}"));
-        foreach (var name in ListenerSettings.Defining.Where(set.ContainsKey))
+        foreach (var name in ListenerSettings.Defining.Where(dynamicSettings.ContainsKey))
         {
-            settings[name] = set[name];
+            settings[name] = dynamicSettings[name];
         }
 
         return Listener.Parse(null, settings);

@@ -28,7 +28,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         {
             lock (_gate)
             {
-                return _withTls.ConvertAll(tl => (tl.Listener.Name, (DateTimeOffset)tl.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
+                return _withTls.ConvertAll(entry => (entry.Listener.Name, (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
             }
         }
     }
@@ -62,7 +62,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     {
         lock (_gate)
         {
-            _withTls.RemoveAll(tl => tl.Listener.Name == listener.Name);
+            _withTls.RemoveAll(entry => entry.Listener.Name == listener.Name);
             _inForce.Remove(listener.Name);
         }
     }
@@ -72,20 +72,23 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     {
         lock (_gate)
         {
-            _withTls.ForEach(tl => Change(image, tl.Listener, tl.Tls));
+            foreach (var (listener, tls) in _withTls)
+            {
+                ReconfigureTls(image, listener, tls);
+            }
         }
     }
 
-    private void Change(MetadataImage image, Listener listener, ServerTls tls)
+    private void ReconfigureTls(MetadataImage image, Listener listener, ServerTls tls)
     {
         var find = Finder(image, listener);
-        var wanted = Fingerprint(find);
-        if (wanted == _inForce[listener.Name])
+        var fingerprint = Fingerprint(find);
+        if (fingerprint == _inForce[listener.Name])
         {
             return;
         }
 
-        _inForce[listener.Name] = wanted;
+        _inForce[listener.Name] = fingerprint;
         try
         {
             tls.Change(TlsOptions.From(find), ClientCertificatesOf(image, listener), MappingOf(find));
@@ -113,52 +116,79 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
             _inForce[listener.Name] = Fingerprint(find);
         }
 
-        var own = tls.Certificates.Identity!.TargetCertificate;
-        if (own.NotAfter < time.GetUtcNow().LocalDateTime)
+        var certificate = tls.Certificates.Identity!.TargetCertificate;
+        if (certificate.NotAfter < time.GetUtcNow().LocalDateTime)
         {
-            NodeLog.CertificateExpired(log, listener.Name, own.Subject, own.NotAfter.ToUniversalTime());
+            NodeLog.CertificateExpired(log, listener.Name, certificate.Subject, certificate.NotAfter.ToUniversalTime());
         }
 
         return tls;
     }
 
-    private LoginSettings LoginOf(Listener listener, Func<string, string?> find) =>
-        new(mechanisms.Of(listener, ChosenMechanisms(listener), (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism)))
+    private LoginSettings LoginOf(Listener listener, Func<string, string?> find)
+    {
+        var enabledMechanisms = mechanisms.Of(
+            listener,
+            ChosenMechanisms(listener),
+            (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism));
+        return new LoginSettings(enabledMechanisms)
         {
             FailureDelay = TimeSpan.FromMilliseconds(Number(find("connection.failed.authentication.delay.ms"))),
             MaxRequestBytes = (int)Number(find("sasl.server.max.receive.size")),
         };
+    }
 
     /// <returns>Null where only Kafka's default is left.</returns>
     private string? ChosenMechanisms(Listener listener)
     {
         const string name = "sasl.enabled.mechanisms";
-        return new[] { ListenerSettings.NameOf(listener.Name, name), name }
-            .Select(text => DynamicBrokerSettings.Find(text) is { } definition ? configs.Broker(MetadataImage.Empty, definition) : null)
-            .FirstOrDefault(config => config is { Value: not null, Source: not ConfigSource.Default })?.Value;
+        return FindExplicitSetting(ListenerSettings.NameOf(listener.Name, name)) ?? FindExplicitSetting(name);
+    }
+
+    private string? FindExplicitSetting(string name)
+    {
+        if (DynamicBrokerSettings.Find(name) is not { } definition)
+        {
+            return null;
+        }
+
+        var config = configs.Broker(MetadataImage.Empty, definition);
+        return config.Source == ConfigSource.Default ? null : config.Value;
     }
 
     private Func<string, string?> Finder(MetadataImage image, Listener listener) => name => FindFor(image, listener, name, null);
 
-    private string? FindFor(MetadataImage image, Listener listener, string name, string? mechanism) =>
-        (mechanism is null ? null : ValueOf(image, ListenerSettings.NameOf(listener.Name, name, mechanism)))
-        ?? ValueOf(image, ListenerSettings.NameOf(listener.Name, name))
-        ?? ValueOf(image, name);
+    /// <summary>The most specific value wins: that of the mechanism, then of the listener, then of the broker.</summary>
+    private string? FindFor(MetadataImage image, Listener listener, string name, string? mechanism)
+    {
+        if (mechanism is not null && ValueOf(image, ListenerSettings.NameOf(listener.Name, name, mechanism)) is { } value)
+        {
+            return value;
+        }
+
+        return ValueOf(image, ListenerSettings.NameOf(listener.Name, name)) ?? ValueOf(image, name);
+    }
 
     /// <returns>Null also where a setting cannot be for one listener alone.</returns>
     private string? ValueOf(MetadataImage image, string name) =>
         DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
 
     /// <summary>As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener alone.</summary>
-    private ClientCertificates ClientCertificatesOf(MetadataImage image, Listener listener) =>
-        (listener.HasSasl
-            ? ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"))
-            : FindFor(image, listener, "ssl.client.auth", null)) switch
+    private ClientCertificates ClientCertificatesOf(MetadataImage image, Listener listener)
+    {
+        var clientAuth = ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"));
+        if (clientAuth is null && !listener.HasSasl)
+        {
+            clientAuth = ValueOf(image, "ssl.client.auth");
+        }
+
+        return clientAuth switch
         {
             "required" => ClientCertificates.Required,
             "requested" => ClientCertificates.Requested,
             _ => ClientCertificates.None,
         };
+    }
 
     private static PrincipalMapping MappingOf(Func<string, string?> find) =>
         find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;

@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Host;
 
-/// <summary>What happened, as one JSON object on one line, for programs that collect logs.</summary>
+/// <summary>Formats a log entry as one JSON object on one line, for log collectors.</summary>
 /// <remarks>
-/// The values of the message's template stand under <c>fields</c>, so that none of their names can take the place of another member.
+/// The values of the message template are nested under <c>fields</c>, so that their names cannot clash with other members.
 /// </remarks>
 internal static class JsonLogLine
 {

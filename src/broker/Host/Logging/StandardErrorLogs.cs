@@ -29,7 +29,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     public StandardErrorLogs WithAll() => new(LogLevel.Trace, time, format, also);
 
     public ILogger CreateLogger(string categoryName) =>
-        new Lines(categoryName, MinLevelOf(categoryName), time, format, also?.CreateLogger(categoryName));
+        new LineLogger(categoryName, MinLevelOf(categoryName), time, format, also?.CreateLogger(categoryName));
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The node writes its log to standard error only.");
 
@@ -41,22 +41,33 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets are of no use to an operator.
     /// Its host logs nothing, because it also throws every startup error.
     /// </summary>
-    private LogLevels.Logger MinLevelOf(string category) => category switch
+    private LogLevels.Logger MinLevelOf(string category)
     {
-        _ when category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal) => Nothing,
-        _ when category.StartsWith("Microsoft.", StringComparison.Ordinal) => Warnings,
-        _ => Levels.Of(category),
-    };
+        if (category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal))
+        {
+            return Nothing;
+        }
+
+        if (category.StartsWith("Microsoft.", StringComparison.Ordinal))
+        {
+            return Warnings;
+        }
+
+        return Levels.Of(category);
+    }
 
     /// <summary>Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about their cause.</summary>
-    private static string? Cause(Exception? exception) => exception switch
+    private static string? Cause(Exception? exception)
     {
-        null => null,
-        _ when exception.IsDiskError() => exception.Message,
-        _ => exception.ToString(),
-    };
+        if (exception is null)
+        {
+            return null;
+        }
 
-    private sealed class Lines(string category, LogLevels.Logger least, TimeProvider time, LogFormat format, ILogger? also) : ILogger
+        return exception.IsDiskError() ? exception.Message : exception.ToString();
+    }
+
+    private sealed class LineLogger(string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? also) : ILogger
     {
         /// <summary>Only the first line waits so long for a reader that has stopped.</summary>
         private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
@@ -67,7 +78,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= least.Level;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= minimum.Level;
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {

@@ -18,7 +18,7 @@ internal static partial class StandardErrorWriter
     {
         foreach (var piece in (line + Environment.NewLine).Chunk(MaxPieceLength))
         {
-            if (StaysFull(timeout))
+            if (!TryWaitUntilWritable(timeout))
             {
                 throw new IOException("Standard error is not read.");
             }
@@ -27,10 +27,16 @@ internal static partial class StandardErrorWriter
         }
     }
 
-    private static bool StaysFull(TimeSpan timeout)
+    private static bool TryWaitUntilWritable(TimeSpan timeout)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return true;
+        }
+
         var request = new PollRequest { Descriptor = Descriptor, Events = Writable };
-        return !OperatingSystem.IsWindows() && Poll(ref request, 1, (int)timeout.TotalMilliseconds) == 0;
+        var hasTimedOut = Poll(ref request, 1, (int)timeout.TotalMilliseconds) == 0;
+        return !hasTimedOut;
     }
 
     [LibraryImport("libc", EntryPoint = "poll")]

@@ -46,7 +46,7 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     {
         var presence = Presence.SeenFrom(system, status);
         FenceAbsent(presence);
-        DownUnreachable(presence, isHeard: broker => !presence.Misses(broker, _timeouts.QuorumSilence));
+        DownUnreachable(presence, hasQuorumContact: broker => !presence.Misses(broker, _timeouts.QuorumSilence));
     }
 
     /// <summary>Downs nodes on behalf of a leader that is not a member yet.</summary>
@@ -54,7 +54,7 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     public void DownUnreachable(QuorumStatus status)
     {
         _ended.IntersectWith(Members);
-        DownUnreachable(Presence.SeenFrom(system, status), isHeard: broker => _ended.All(ended => ended.Address != NodeAddress.Of(broker)));
+        DownUnreachable(Presence.SeenFrom(system, status), hasQuorumContact: broker => _ended.All(ended => ended.Address != NodeAddress.Of(broker)));
     }
 
     /// <summary>Only the time during which this node may down others counts toward downing them.</summary>
@@ -96,13 +96,23 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
 
     private void FenceAbsent(Presence presence)
     {
-        var addresses = new HashSet<Address>();
+        var seenAddresses = new HashSet<Address>();
         foreach (var broker in node.Metadata.Current.Brokers.Values.OrderByDescending(broker => broker.Epoch))
         {
             // An emptied node may have returned to its address with another id.
-            var isReplaced = NodeAddress.Of(broker) is { } address && !addresses.Add(address);
+            var isReplaced = false;
+            if (NodeAddress.Of(broker) is { } address)
+            {
+                isReplaced = !seenAddresses.Add(address);
+            }
+
             var mayBeFenced = broker.Id != node.Configuration.NodeId && !broker.Fenced && !_fencing.Contains(broker.Id);
-            if (mayBeFenced && (_gone.Has(broker) || presence.Misses(broker, _timeouts.QuorumSilence, isReplaced)))
+            if (!mayBeFenced)
+            {
+                continue;
+            }
+
+            if (_gone.Has(broker) || presence.Misses(broker, _timeouts.QuorumSilence, isReplaced))
             {
                 _fencing.Add(broker.Id);
                 FenceAsync(broker).PipeOrLog(owner, logger, otherwise: new FencingEnded(broker.Id));
@@ -135,7 +145,7 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     /// <summary>
     /// Downs members that stay unreachable, because they keep other nodes from joining. A downed node restarts its actor system when it returns.
     /// </summary>
-    private void DownUnreachable(Presence presence, Func<BrokerRegistration, bool> isHeard)
+    private void DownUnreachable(Presence presence, Func<BrokerRegistration, bool> hasQuorumContact)
     {
         ForgetReachable(presence);
         foreach (var member in presence.Unreachable)
@@ -147,8 +157,8 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
             }
 
             var address = member.Address;
-            var mayServe = BrokersAt(address).Any(broker => !broker.Fenced && isHeard(broker));
-            // The session has already passed when a node is unreachable.
+            var mayServe = BrokersAt(address).Any(broker => !broker.Fenced && hasQuorumContact(broker));
+            // The session timeout has already passed when a node becomes unreachable.
             var timeout = _timeouts.ForResponse(mayServe ? DownHeardAfter : DownAfter);
             if (node.Time.GetElapsedTime(since) > timeout)
             {

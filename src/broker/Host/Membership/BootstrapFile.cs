@@ -8,7 +8,7 @@ using Milena.Storage;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// The file <c>milena-founding</c>: what a node that was started to meet others has agreed on with them, from before it has a metadata log.
+/// The file <c>milena-founding</c>: the identity that a node has agreed on with its seed nodes, before it has a metadata log.
 /// </summary>
 /// <param name="ClusterId">Empty while nothing is agreed.</param>
 /// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> while nothing is agreed, and in the files of earlier versions.</param>
@@ -31,15 +31,13 @@ internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int Nod
             return null;
         }
 
-        var values = Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => line.Split('=', 2)).Where(pair => pair.Length == 2).DistinctBy(pair => pair[0])
-            .ToDictionary(pair => pair[0], pair => pair[1]);
-        if (!Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId) || !values.TryGetValue("cluster.id", out var clusterId) || !int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId) || !values.TryGetValue("first.voters", out var voters) || VoterList.TryDecode(Convert.FromHexString(voters)) is not { } firstVoters)
+        var values = ParseProperties(Encoding.UTF8.GetString(disk.ReadAll(path)));
+        if (TryParse(values) is not { } file)
         {
             throw new InvalidDataException($"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
         }
 
-        return new BootstrapFile(directoryId, clusterId, nodeId, firstVoters);
+        return file;
     }
 
     public void Write(IDisk disk, string directory)
@@ -48,5 +46,44 @@ internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int Nod
             + $"node.id={NodeId.ToString(CultureInfo.InvariantCulture)}\n"
             + $"first.voters={Convert.ToHexString(VoterList.Encode(FirstVoters))}\n";
         disk.Replace(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(text), sync: true);
+    }
+
+    private static Dictionary<string, string> ParseProperties(string text)
+    {
+        var values = new Dictionary<string, string>();
+        foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (line.Split('=', 2) is [var key, var value])
+            {
+                values.TryAdd(key, value);
+            }
+        }
+
+        return values;
+    }
+
+    private static BootstrapFile? TryParse(Dictionary<string, string> values)
+    {
+        if (!values.TryGetValue("cluster.id", out var clusterId) || !values.TryGetValue("first.voters", out var voters))
+        {
+            return null;
+        }
+
+        if (!Uuid.TryParse(values.GetValueOrDefault("directory.id", ""), out var directoryId))
+        {
+            return null;
+        }
+
+        if (!int.TryParse(values.GetValueOrDefault("node.id", "-1"), CultureInfo.InvariantCulture, out var nodeId))
+        {
+            return null;
+        }
+
+        if (VoterList.TryDecode(Convert.FromHexString(voters)) is not { } firstVoters)
+        {
+            return null;
+        }
+
+        return new BootstrapFile(directoryId, clusterId, nodeId, firstVoters);
     }
 }

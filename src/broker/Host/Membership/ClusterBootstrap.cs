@@ -20,13 +20,15 @@ public sealed record ClusterIdentity(string ClusterId, int NodeId, Guid Director
 internal sealed class ActorSystemEndedException() : Exception("Akka has ended its actor system.");
 
 /// <summary>
-/// Finds out which cluster this node belongs to: its own, the one it was in, the one that others founded, or the one that it founds with them.
+/// Finds the cluster that this node belongs to: a single-node cluster, its previous one, an existing one that it joins,
+/// or one that it bootstraps with other nodes.
 /// </summary>
 /// <remarks>
-/// The directory's contents win over <c>--join</c>. An empty node that is listed waits until all listed nodes respond. If one of them belongs to a
-/// cluster, the node joins it; if all are empty, they found a cluster, and each computes the same voters and the same id. A node that is not listed
-/// joins and never founds. Initial voters persist the agreement before they act on it, so each may crash at any point. A node without an id gets
-/// one with that agreement, or from the controller of the cluster that it joins.
+/// The directory's contents win over <c>--join</c>. An empty node that is listed waits until all listed nodes respond.
+/// If one of them belongs to a cluster, the node joins it; if all are empty, they bootstrap a cluster, and each
+/// computes the same voters and the same id. A node that is not listed only joins. Initial voters persist the agreement
+/// before they act on it, so each may crash at any point. A node without an id gets one with that agreement, or from
+/// the controller of the cluster that it joins.
 /// </remarks>
 /// <param name="directory">The directory of the metadata log.</param>
 /// <param name="knownClusterId">The cluster that another directory of this node belongs to; null where all are new.</param>
@@ -57,9 +59,12 @@ internal sealed class ClusterBootstrap(
         var bootstrap = ReadBootstrapFile();
         if (bootstrap is not null && bootstrap.ClusterId.Length > 0)
         {
-            var id = HasId ? configuration.NodeId
-                : bootstrap.NodeId != NodeIdDecision.NoId ? bootstrap.NodeId
-                : throw new StartupException($"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
+            var id = HasId ? configuration.NodeId : bootstrap.NodeId;
+            if (id == NodeIdDecision.NoId)
+            {
+                throw new StartupException($"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
+            }
+
             return Belong(new ClusterIdentity(bootstrap.ClusterId, id, bootstrap.DirectoryId, bootstrap.FirstVoters, Listed()), meta);
         }
 
@@ -68,23 +73,42 @@ internal sealed class ClusterBootstrap(
             return Belong(Alone(meta.ClusterId, meta.DirectoryId, Listed()), meta);
         }
 
-        if (configuration.Join.Count == 0 || (configuration.Join.Count == 1 && IsListed))
+        var isOnlySeed = configuration.Join.Count == 1 && IsListed;
+        if (configuration.Join.Count == 0 || isOnlySeed)
         {
             var clusterId = knownClusterId ?? configuration.NewCluster.Id ?? Uuid.ToText(Uuid.New(Random.Shared));
             return Belong(Alone(clusterId, Uuid.New(Random.Shared), []), meta);
         }
 
-        return Belong(await MeetAsync(bootstrap?.DirectoryId ?? NewDirectoryId(), cancel), meta);
+        var directoryId = bootstrap?.DirectoryId ?? NewDirectoryId();
+        var identity = await MeetAsync(directoryId, cancel);
+        return Belong(identity, meta);
     }
 
     private bool IsListed => configuration.Join.Contains(configuration.ClusterListen);
 
     private bool HasId => configuration.NodeId != NodeIdDecision.NoId;
 
-    /// <summary>What all initial voters must be given alike: the list of them, and feature levels and cluster id if these were chosen.</summary>
-    private string Terms => string.Join(',', configuration.Join.Select(port => port.ToString()).Distinct().Order(StringComparer.Ordinal))
-        + (configuration.NewCluster.Features is { } levels ? $" with {string.Join(',', levels.Select(level => $"{level.Key}={level.Value}"))}" : "")
-        + (configuration.NewCluster.Id is { } id ? $" with {NodeKeys.ClusterId}={id}" : "");
+    /// <summary>The settings that must match on all initial voters: the seed list, feature levels and cluster id.</summary>
+    private string Terms
+    {
+        get
+        {
+            var seeds = configuration.Join.Select(seed => seed.ToString()).Distinct().Order(StringComparer.Ordinal);
+            var terms = string.Join(',', seeds);
+            if (configuration.NewCluster.Features is { } levels)
+            {
+                terms += " with " + string.Join(',', levels.Select(level => $"{level.Key}={level.Value}"));
+            }
+
+            if (configuration.NewCluster.Id is { } id)
+            {
+                terms += $" with {NodeKeys.ClusterId}={id}";
+            }
+
+            return terms;
+        }
+    }
 
     private BootstrapFile? ReadBootstrapFile()
     {
@@ -116,9 +140,9 @@ internal sealed class ClusterBootstrap(
             throw new StartupException($"'{directory}' holds files of two clusters. Empty it to start this node as a new one.");
         }
 
-        if (configuration.NewCluster.Id is { } wanted && wanted != identity.ClusterId)
+        if (configuration.NewCluster.Id is { } configuredId && configuredId != identity.ClusterId)
         {
-            MembershipLog.KeepsClusterId(logger, wanted, identity.ClusterId);
+            MembershipLog.KeepsClusterId(logger, configuredId, identity.ClusterId);
         }
 
         self.BelongsTo(identity.ClusterId, identity.DirectoryId, identity.FirstVoters, identity.NodeId);
@@ -128,17 +152,17 @@ internal sealed class ClusterBootstrap(
     private async Task<ClusterIdentity> MeetAsync(Guid directoryId, CancellationToken cancel)
     {
         self.IsEmpty(directoryId, Terms);
-        var others = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
+        var seeds = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
         var timeout = configuration.Timeouts.QuorumRequest;
-        var reported = time.GetTimestamp();
+        var lastReportAt = time.GetTimestamp();
         while (true)
         {
             var responses =
-                await Task.WhenAll(others.Select(other => HandshakeActor.RequestAsync(system, NodeAddress.Of(other, configuration), timeout)));
+                await Task.WhenAll(seeds.Select(other => HandshakeActor.RequestAsync(system, NodeAddress.Of(other, configuration), timeout)));
             var identity = TryAgree(directoryId, responses);
             if (identity is { NodeId: NodeIdDecision.NoId })
             {
-                var members = others.Where((_, index) => responses[index] is { GivesIds: true } one && one.ClusterId == identity.ClusterId).ToList();
+                var members = seeds.Where((_, index) => responses[index] is { GivesIds: true } response && response.ClusterId == identity.ClusterId).ToList();
                 identity = identity with { NodeId = await RequestIdAsync(members, directoryId) };
             }
 
@@ -153,12 +177,12 @@ internal sealed class ClusterBootstrap(
                 throw new ActorSystemEndedException();
             }
 
-            if (time.GetElapsedTime(reported) >= ReportInterval)
+            if (time.GetElapsedTime(lastReportAt) >= ReportInterval)
             {
-                reported = time.GetTimestamp();
+                lastReportAt = time.GetTimestamp();
                 if (identity is null)
                 {
-                    MembershipLog.WaitingForOthers(logger, string.Join(", ", others.Where((_, index) => responses[index] is null)));
+                    MembershipLog.WaitingForOthers(logger, string.Join(", ", seeds.Where((_, index) => responses[index] is null)));
                 }
                 else
                 {
@@ -171,32 +195,22 @@ internal sealed class ClusterBootstrap(
     }
 
     /// <summary>Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.</summary>
-    private async Task<int> RequestIdAsync(List<HostPort> members, Guid directoryId) =>
-        (await Task.WhenAll(members.Select(member => HandshakeActor.RequestIdAsync(system, NodeAddress.Of(member, configuration), directoryId))))
-        .Append(NodeIdDecision.NoId).Max();
+    private async Task<int> RequestIdAsync(List<HostPort> members, Guid directoryId)
+    {
+        var requests = members.Select(
+            member => HandshakeActor.RequestIdAsync(system, NodeAddress.Of(member, configuration), directoryId));
+        var ids = await Task.WhenAll(requests);
+        return ids.Append(NodeIdDecision.NoId).Max();
+    }
 
     private ClusterIdentity? TryAgree(Guid directoryId, HandshakeResponse?[] responses)
     {
         // Ignore nodes that have not read their directory yet: their identity is unknown.
-        var there = responses.OfType<HandshakeResponse>().Where(response => response.DirectoryId != Guid.Empty).ToList();
-        if (there.Exists(response => response.DirectoryId == directoryId))
+        var peers = responses.OfType<HandshakeResponse>().Where(response => response.DirectoryId != Guid.Empty).ToList();
+        RequireDistinctIdentities(directoryId, peers);
+        if (peers.Find(response => response.ClusterId.Length > 0) is { } member)
         {
-            throw new StartupException(
-                $"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
-        }
-
-        var ids = there.Select(response => response.NodeId).Append(configuration.NodeId).Where(id => id != NodeIdDecision.NoId);
-        if (ids.GroupBy(id => id).FirstOrDefault(same => same.Count() > 1) is { } twice)
-        {
-            throw new StartupException($"Two of the nodes in --join have the id {twice.Key}. Give every node an id of its own with --node-id.");
-        }
-
-        if (there.Find(response => response.ClusterId.Length > 0) is { } member)
-        {
-            var initialVoters = there.Select(response => response.FirstVoters).FirstOrDefault(voters => IdIn(voters) is not null) ?? VoterSet.Empty;
-            return new ClusterIdentity(
-                member.ClusterId, IdIn(initialVoters) ?? configuration.NodeId, directoryId, initialVoters,
-                [.. there.Select(response => new QuorumPeer(-1, response.Quorum.Host, response.Quorum.Port))]);
+            return CreateJoiningIdentity(member.ClusterId, directoryId, peers);
         }
 
         if (!IsListed)
@@ -204,21 +218,65 @@ internal sealed class ClusterBootstrap(
             return null;
         }
 
-        RequireSameTerms(there);
-        if (there.Count < responses.Length)
+        RequireSameTerms(peers);
+        if (peers.Count < responses.Length)
         {
             return null;
         }
 
-        List<HandshakeResponse> all = [.. there, self.Respond(Cluster.Get(system), asker: "")];
-        var first = InitialVoters.VotersOf(all);
-        return new ClusterIdentity(configuration.NewCluster.Id ?? InitialVoters.ClusterIdOf(all), IdIn(first)!.Value, directoryId, first, Listed());
-
-        int? IdIn(VoterSet voters) =>
-            voters.All.FirstOrDefault(voter => voter.Key.DirectoryId == directoryId && (!HasId || voter.Key.Id == configuration.NodeId))?.Key.Id;
+        List<HandshakeResponse> allNodes = [.. peers, self.Respond(Cluster.Get(system), asker: "")];
+        var initialVoters = InitialVoters.VotersOf(allNodes);
+        var clusterId = configuration.NewCluster.Id ?? InitialVoters.ClusterIdOf(allNodes);
+        var nodeId = FindOwnVoterId(initialVoters, directoryId)!.Value;
+        return new ClusterIdentity(clusterId, nodeId, directoryId, initialVoters, Listed());
     }
 
-    /// <summary>Nodes with different lists would found different clusters. Among different feature levels, the first election would choose.</summary>
+    private ClusterIdentity CreateJoiningIdentity(string clusterId, Guid directoryId, List<HandshakeResponse> peers)
+    {
+        ImmutableArray<QuorumPeer> quorumPeers = [.. peers.Select(peer => new QuorumPeer(-1, peer.Quorum.Host, peer.Quorum.Port))];
+
+        // Another node may have completed the bootstrap first, with this node as an initial voter.
+        foreach (var peer in peers)
+        {
+            if (FindOwnVoterId(peer.FirstVoters, directoryId) is { } voterId)
+            {
+                return new ClusterIdentity(clusterId, voterId, directoryId, peer.FirstVoters, quorumPeers);
+            }
+        }
+
+        return new ClusterIdentity(clusterId, configuration.NodeId, directoryId, VoterSet.Empty, quorumPeers);
+    }
+
+    private int? FindOwnVoterId(VoterSet voters, Guid directoryId)
+    {
+        foreach (var voter in voters.All)
+        {
+            var matchesNodeId = !HasId || voter.Key.Id == configuration.NodeId;
+            if (voter.Key.DirectoryId == directoryId && matchesNodeId)
+            {
+                return voter.Key.Id;
+            }
+        }
+
+        return null;
+    }
+
+    private void RequireDistinctIdentities(Guid directoryId, List<HandshakeResponse> peers)
+    {
+        if (peers.Exists(response => response.DirectoryId == directoryId))
+        {
+            throw new StartupException(
+                $"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
+        }
+
+        var ids = peers.Select(response => response.NodeId).Append(configuration.NodeId).Where(id => id != NodeIdDecision.NoId);
+        if (ids.GroupBy(id => id).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
+        {
+            throw new StartupException($"Two of the nodes in --join have the id {duplicate.Key}. Give every node an id of its own with --node-id.");
+        }
+    }
+
+    /// <summary>Nodes with different lists would bootstrap different clusters. Among different feature levels, the first election would choose.</summary>
     private void RequireSameTerms(List<HandshakeResponse> initialVoters)
     {
         if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != Terms) is { } other)
@@ -228,9 +286,9 @@ internal sealed class ClusterBootstrap(
                 $"--join is {Terms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
         }
 
-        if (!HasId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } earlier)
+        if (!HasId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)
         {
-            throw new StartupException($"Node {earlier.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
+            throw new StartupException($"Node {olderNode.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
         }
     }
 
@@ -243,6 +301,6 @@ internal sealed class ClusterBootstrap(
 
     /// <summary>By convention the quorum listens one port above the cluster.</summary>
     private ImmutableArray<QuorumPeer> Listed() =>
-        [.. configuration.Join.Where(port => port != configuration.ClusterListen)
-            .Select(port => new QuorumPeer(-1, port.Host, (ushort)(port.Port + 1)))];
+        [.. configuration.Join.Where(seed => seed != configuration.ClusterListen)
+            .Select(seed => new QuorumPeer(-1, seed.Host, (ushort)(seed.Port + 1)))];
 }
