@@ -38,9 +38,14 @@ public sealed class MilenaNode : IAsyncDisposable
             module.AddTo(context);
         }
 
-        List<INodeService> own = [.. createOwn(context)];
-        Metrics = context.Configuration.HasMetrics ? context.Add(new MetricsService(context)).Page : null;
-        _services = new ServiceList([.. own, .. context.All<INodeService>()], context.Time, context.Log);
+        List<INodeService> hostServices = [.. createOwn(context)];
+        if (context.Configuration.HasMetrics)
+        {
+            var metricsService = context.Add(new MetricsService(context));
+            Metrics = metricsService.Page;
+        }
+
+        _services = new ServiceList([.. hostServices, .. context.All<INodeService>()], context.Time, context.Log);
     }
 
     /// <summary>Has the parts that the modules have added.</summary>
@@ -134,14 +139,14 @@ public sealed class MilenaNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         // Only a broker that has served clients has leaders to give away.
-        var served = Context.Broker is { IsOpen: true };
-        if (served)
+        var wasServing = Context.Broker is { IsOpen: true };
+        if (wasServing)
         {
             NodeLog.Stopping(Context.Log);
         }
 
         await _services.StopAsync();
-        if (served)
+        if (wasServing)
         {
             NodeLog.Stopped(Context.Log);
         }
@@ -189,10 +194,10 @@ public sealed class MilenaNode : IAsyncDisposable
 
     private async Task<MilenaNode> StartServicesAsync(CancellationToken stopping)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, _terminator.Token);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping, _terminator.Token);
         try
         {
-            await _services.StartAsync(either.Token);
+            await _services.StartAsync(cancellation.Token);
             _hasStarted = true;
         }
         catch (Exception e) when (HasEndedBefore(e) && !stopping.IsCancellationRequested)
@@ -204,6 +209,13 @@ public sealed class MilenaNode : IAsyncDisposable
     }
 
     /// <summary>Whether a service failed to start because the node had to end, rather than causing that end.</summary>
-    private bool HasEndedBefore(Exception failure) =>
-        Ended is { IsCompletedSuccessfully: true, Result: var end } && (end.StartAgain || failure is not StartupException);
+    private bool HasEndedBefore(Exception failure)
+    {
+        if (!Ended.IsCompletedSuccessfully)
+        {
+            return false;
+        }
+
+        return Ended.Result.StartAgain || failure is not StartupException;
+    }
 }

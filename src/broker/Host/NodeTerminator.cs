@@ -47,9 +47,9 @@ internal sealed class NodeTerminator
     /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>
     public void StartAgain(string reason) => End(new NodeExit(reason, StartAgain: true));
 
-    private void End(NodeExit end)
+    private void End(NodeExit exit)
     {
-        if (_ended.TrySetResult(end))
+        if (_ended.TrySetResult(exit))
         {
             _cancellation.Cancel();
         }

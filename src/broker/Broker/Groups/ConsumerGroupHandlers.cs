@@ -1,4 +1,3 @@
-using Milena.Coordinators.Runtime;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;

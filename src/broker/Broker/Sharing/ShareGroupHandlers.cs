@@ -1,5 +1,4 @@
 using Milena.Broker.Groups;
-using Milena.Coordinators.Runtime;
 using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Network;

@@ -32,6 +32,7 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     /// </summary>
     public static async Task<bool> IsRejectedAsync(Address address, TimeProvider time)
     {
+        var pause = FirstPause;
         for (var probe = 1; probe < Probes; probe++)
         {
             if (await IsRejectedNowAsync(address, time))
@@ -39,7 +40,8 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
                 return true;
             }
 
-            await Task.Delay(FirstPause * (1 << (probe - 1)), time);
+            await Task.Delay(pause, time);
+            pause *= 2;
         }
 
         return await IsRejectedNowAsync(address, time);
@@ -47,11 +49,11 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
 
     private static async Task<bool> IsRejectedNowAsync(Address address, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(ProbeTimeout, time);
+        using var timeout = new CancellationTokenSource(ProbeTimeout, time);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(address.Host!, address.Port!.Value, limit.Token);
+            await client.ConnectAsync(address.Host!, address.Port!.Value, timeout.Token);
             return false;
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
@@ -63,5 +65,5 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     public void Add(BrokerRegistration broker) => _gone[broker.Id] = (broker.Epoch, time.GetTimestamp());
 
     public bool Has(BrokerRegistration broker) =>
-        _gone.TryGetValue(broker.Id, out var gone) && gone.Epoch == broker.Epoch && time.GetElapsedTime(gone.Since) < timeouts.ForSilence(TimeToLive);
+        _gone.TryGetValue(broker.Id, out var entry) && entry.Epoch == broker.Epoch && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
 }

@@ -23,9 +23,16 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private bool IsFenced => node.Metadata.Current.Brokers.TryGetValue(node.Configuration.NodeId, out var self) && self.Fenced;
 
-    /// <summary>Judges a handshake with the quorum's leader, made while this node is in an Akka cluster.</summary>
+    /// <summary>Evaluates a handshake with the quorum's leader, made while this node is in an Akka cluster.</summary>
     /// <param name="response">Null if the leader has not responded in time.</param>
     public void OnLeaderHandshake(Address leader, HandshakeResponse? response, QuorumStatus status)
+    {
+        CheckMembershipDenied(response);
+        CheckSplitCluster(leader, response);
+        CheckSilentLeader(response, status);
+    }
+
+    private void CheckMembershipDenied(HandshakeResponse? response)
     {
         // The leader no longer counts this node as a member. Its silence, as after quarantining this actor system, means the same while quorum
         // traffic reports that this broker is fenced.
@@ -35,31 +42,50 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         {
             node.Rejoin("the others have gone on without this node");
         }
+    }
 
+    private void CheckSplitCluster(Address leader, HandshakeResponse? response)
+    {
         // The leader counts this node as a member while this node is in another Akka cluster. This happens when a node asks to join, and then
         // briefly leads the quorum and forms its own cluster. It then ignores the messages of the leader's cluster.
         var isSplit = response is { IsMember: true, KnowsAsker: true } && cluster.State.Members.All(member => member.Address != leader);
-        _splitSince = isSplit ? _splitSince ?? node.Time.GetTimestamp() : null;
+        if (!isSplit)
+        {
+            _splitSince = null;
+            return;
+        }
+
+        _splitSince ??= node.Time.GetTimestamp();
         if (HasLasted(_splitSince, node.Configuration.Timeouts.ForResponse(SplitBeforeRejoin)))
         {
             node.Rejoin("the leader of the metadata quorum is in another Akka cluster");
         }
+    }
 
+    private void CheckSilentLeader(HandshakeResponse? response, QuorumStatus status)
+    {
         // The leader serves quorum traffic but not Akka, because one of the two nodes has quarantined the other. This happens when a downed node
         // returns and leads the quorum before it learns that it was downed: it then downs the others.
         var lacksResponse = response is null && status.HasLeaderContact;
-        _silentSince = lacksResponse ? _silentSince ?? node.Time.GetTimestamp() : null;
+        if (!lacksResponse)
+        {
+            _silentSince = null;
+            return;
+        }
+
+        _silentSince ??= node.Time.GetTimestamp();
         if (HasLasted(_silentSince, node.Configuration.Timeouts.ForSilence(SilenceBeforeRejoin)))
         {
             node.Rejoin("the leader of the metadata quorum does not respond, and is heard by the quorum's own channel");
         }
     }
 
-    /// <summary>Any other handshake starts the evidence again: only consecutive handshakes with the leader count.</summary>
+    /// <summary>Called after any other handshake: only consecutive handshakes with the leader count.</summary>
     public void Reset()
     {
         _denials = 0;
-        _splitSince = _silentSince = null;
+        _splitSince = null;
+        _silentSince = null;
     }
 
     /// <summary>

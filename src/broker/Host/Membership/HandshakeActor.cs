@@ -24,9 +24,12 @@ public sealed class HandshakeActor : ReceiveActor
         RequestAsync<HandshakeResponse>(system, address, new HandshakeRequest(Cluster.Get(system).SelfAddress.ToString()), timeout);
 
     /// <summary>Asks the node at an address for a node id from its cluster; <see cref="NodeIdDecision.NoId"/> if it has none now.</summary>
-    public static async Task<int> RequestIdAsync(ActorSystem system, Address address, Guid directoryId) =>
-        (await RequestAsync<NodeIdResponse>(system, address, new NodeIdRequest(directoryId), LocalNodeIdentity.IdTimeout * 2))?.NodeId
-        ?? NodeIdDecision.NoId;
+    public static async Task<int> RequestIdAsync(ActorSystem system, Address address, Guid directoryId)
+    {
+        var request = new NodeIdRequest(directoryId);
+        var response = await RequestAsync<NodeIdResponse>(system, address, request, LocalNodeIdentity.IdTimeout * 2);
+        return response?.NodeId ?? NodeIdDecision.NoId;
+    }
 
     private static async Task<TResponse?> RequestAsync<TResponse>(ActorSystem system, Address address, object request, TimeSpan timeout)
         where TResponse : class

@@ -12,20 +12,31 @@ internal static class InitialVoters
     /// <summary>Initial voters without an id get the lowest free ones from 1 on, in the order of their addresses.</summary>
     public static VoterSet VotersOf(IReadOnlyList<HandshakeResponse> initialVoters)
     {
-        var free = new Queue<int>(Enumerable.Range(1, initialVoters.Count).Except(initialVoters.Select(initialVoter => initialVoter.NodeId)));
-        return VoterSet.Of(
-        [
-            .. initialVoters.OrderBy(initialVoter => initialVoter.Quorum.Host, StringComparer.Ordinal)
-            .ThenBy(initialVoter => initialVoter.Quorum.Port).ThenBy(initialVoter => initialVoter.DirectoryId)
-                .Select(initialVoter => new Voter(
-                    new ReplicaKey(initialVoter.NodeId == NodeIdDecision.NoId ? free.Dequeue() : initialVoter.NodeId, initialVoter.DirectoryId),
-                    [initialVoter.Quorum])),
-        ]);
+        var usedIds = initialVoters.Select(node => node.NodeId);
+        var freeIds = new Queue<int>(Enumerable.Range(1, initialVoters.Count).Except(usedIds));
+        var nodesByAddress = initialVoters
+            .OrderBy(node => node.Quorum.Host, StringComparer.Ordinal)
+            .ThenBy(node => node.Quorum.Port)
+            .ThenBy(node => node.DirectoryId);
+        var voters = new List<Voter>();
+        foreach (var node in nodesByAddress)
+        {
+            var nodeId = node.NodeId;
+            if (nodeId == NodeIdDecision.NoId)
+            {
+                nodeId = freeIds.Dequeue();
+            }
+
+            voters.Add(new Voter(new ReplicaKey(nodeId, node.DirectoryId), [node.Quorum]));
+        }
+
+        return VoterSet.Of([.. voters]);
     }
 
     /// <summary>Derives the cluster id from the voters. Other clusters differ because directory ids are random.</summary>
     /// <remarks>
-    /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is avoided only without them.
+    /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is
+    /// avoided only if no voter runs one of those versions.
     /// </remarks>
     public static string ClusterIdOf(IReadOnlyList<HandshakeResponse> initialVoters)
     {

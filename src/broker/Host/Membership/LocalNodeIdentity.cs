@@ -39,12 +39,19 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
     /// <summary>Asks this node's controller for the id of another node.</summary>
     public async Task<NodeIdResponse> AllocateIdAsync(Guid directoryId)
     {
+        if (_controller is not { } controller)
+        {
+            return new NodeIdResponse(NodeIdDecision.NoId);
+        }
+
         try
         {
-            var response = _controller is { } controller
-                ? await controller.RequestAsync<BrokerRegistrationResponse>(NodeIdDecision.Request(directoryId), IdTimeout)
-                : null;
-            return new NodeIdResponse(response is { ErrorCode: ErrorCode.None } ? (int)response.BrokerEpoch : NodeIdDecision.NoId);
+            var request = NodeIdDecision.Request(directoryId);
+            var response = await controller.RequestAsync<BrokerRegistrationResponse>(request, IdTimeout);
+
+            // The controller returns the new id in the field of the broker epoch.
+            var allocatedId = response.ErrorCode == ErrorCode.None ? (int)response.BrokerEpoch : NodeIdDecision.NoId;
+            return new NodeIdResponse(allocatedId);
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))
         {
@@ -56,17 +63,17 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
     public HandshakeResponse Respond(Cluster cluster, string asker)
     {
         var members = cluster.State.Members;
-        var known = _membership;
+        var membership = _membership;
         return new HandshakeResponse(
-            known.NodeId,
-            known.DirectoryId,
-            known.ClusterId,
+            membership.NodeId,
+            membership.DirectoryId,
+            membership.ClusterId,
             Quorum,
             IsMember: members.Any(member => member.Address == cluster.SelfAddress),
             KnowsAsker: members.Any(member => member.Status is not (MemberStatus.Down or MemberStatus.Removed) && member.Address.ToString() == asker),
             _status?.Invoke().LeaderId ?? -1,
-            known.FirstVoters,
-            known.Join,
+            membership.FirstVoters,
+            membership.Join,
             _wouldVote?.Invoke() ?? false,
             GivesIds: true);
     }

@@ -140,21 +140,21 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         return (isMember ? State.Following : State.Joining, leader);
     }
 
-    private Address? AddressOf(int nodeId) =>
-        _node.Metadata.Current.Brokers.TryGetValue(nodeId, out var broker) && NodeAddress.Of(broker) is { } registered
-            ? registered
-            : _peers.FirstOrDefault(peer => peer.Value.NodeId == nodeId).Key;
+    private Address? AddressOf(int nodeId)
+    {
+        if (_node.Metadata.Current.Brokers.TryGetValue(nodeId, out var broker) && NodeAddress.Of(broker) is { } registered)
+        {
+            return registered;
+        }
+
+        return _peers.FirstOrDefault(peer => peer.Value.NodeId == nodeId).Key;
+    }
 
     private void OnTick()
     {
         var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
-        if (status.AtMs - status.CaughtUpMs is { } ageMs)
-        {
-            _node.Contact.ObserveCommitted(status.HighWatermark, now - (ageMs * (_node.Time.TimestampFrequency / 1000)));
-        }
-
-        _node.Contact.Observe(status.HasLeaderContact);
+        UpdateControllerContact(status, now);
         var (state, leader) = StateOf(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));
         switch (state)
@@ -182,6 +182,25 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             return;
         }
 
+        TrackUnreachableMembers(state, leader, status);
+        _exclusion.CheckQuarantine(status);
+    }
+
+    private void UpdateControllerContact(QuorumStatus status, long now)
+    {
+        if (status.CaughtUpMs is { } caughtUpMs)
+        {
+            var ageMs = status.AtMs - caughtUpMs;
+            var ticksPerMs = _node.Time.TimestampFrequency / 1000;
+            _node.Contact.ObserveCommitted(status.HighWatermark, now - (ageMs * ticksPerMs));
+        }
+
+        _node.Contact.Observe(status.HasLeaderContact);
+    }
+
+    /// <summary>A node that does not lead downs unreachable members only while the leader waits to join.</summary>
+    private void TrackUnreachableMembers(State state, Address? leader, QuorumStatus status)
+    {
         if (state == State.Following && IsWaitingToJoin(leader!, status))
         {
             _absent.DownUnreachable(status);
@@ -195,8 +214,6 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             _absent.ForgetUnreachable();
         }
-
-        _exclusion.CheckQuarantine(status);
     }
 
     /// <summary>Whether the quorum's leader has restarted, and is in no Akka cluster yet.</summary>
@@ -213,7 +230,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         // Decide only when all asked nodes have responded or timed out. The timeout for a dead node is longer than the interval between the rounds.
         if (_hasContactedAll && _pendingHandshakes.Count == 0)
         {
-            Join(_peers.FirstOrDefault(peer => peer.Value.IsMember).Key ?? _cluster.SelfAddress);
+            var existingMember = _peers.FirstOrDefault(peer => peer.Value.IsMember).Key;
+            Join(existingMember ?? _cluster.SelfAddress);
         }
 
         // Keep asking: a node that was a member a moment ago may have restarted since, and now waits for this node.
@@ -242,16 +260,21 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private void HandshakeWithAll()
     {
-        if (_pendingHandshakes.Count > 0 || (_hasContactedAll && _node.Time.GetElapsedTime(_lastHandshake) < HandshakeInterval))
+        if (_pendingHandshakes.Count > 0)
+        {
+            return;
+        }
+
+        if (_hasContactedAll && _node.Time.GetElapsedTime(_lastHandshake) < HandshakeInterval)
         {
             return;
         }
 
         _hasContactedAll = true;
         _lastHandshake = _node.Time.GetTimestamp();
-        var known = _node.Configuration.Join.Select(listed => NodeAddress.Of(listed, _node.Configuration))
+        var knownAddresses = _node.Configuration.Join.Select(listed => NodeAddress.Of(listed, _node.Configuration))
             .Concat(_node.Metadata.Current.Brokers.Values.Select(NodeAddress.Of).OfType<Address>());
-        foreach (var address in known.Where(address => address != _cluster.SelfAddress).Distinct())
+        foreach (var address in knownAddresses.Where(address => address != _cluster.SelfAddress).Distinct())
         {
             StartHandshake(address);
         }

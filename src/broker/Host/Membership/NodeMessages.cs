@@ -52,6 +52,16 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
     private const string NodeIdRequestManifest = "iq";
     private const string NodeIdResponseManifest = "ia";
 
+    [Flags]
+    private enum HandshakeFlags : sbyte
+    {
+        None = 0,
+        IsMember = 1,
+        KnowsAsker = 2,
+        WouldVote = 4,
+        GivesIds = 8,
+    }
+
     public override int Identifier => 53_002;
 
     public override string Manifest(object o) => o switch
@@ -110,13 +120,13 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
     private static void Write(ref ProtocolWriter writer, HandshakeResponse response)
     {
         writer.WriteInt32(response.NodeId);
-        // An earlier version would make -1 the id of a voter. It ignores a node without a directory id, which therefore comes last in that case.
+        // An earlier version would make -1 the id of a voter, but it ignores a node with an empty directory id. So a
+        // node without an id sends an empty one here, and its real one at the end.
         writer.WriteUuid(response.NodeId == NodeIdDecision.NoId ? Guid.Empty : response.DirectoryId);
         writer.WriteString(compact: false, nullable: false, response.ClusterId);
         writer.WriteString(compact: false, nullable: false, response.Quorum.Host);
         writer.WriteInt32(response.Quorum.Port);
-        var flags = (response.IsMember ? 1 : 0) | (response.KnowsAsker ? 2 : 0) | (response.WouldVote ? 4 : 0) | (response.GivesIds ? 8 : 0);
-        writer.WriteInt8((sbyte)flags);
+        writer.WriteInt8((sbyte)EncodeFlags(response));
         writer.WriteInt32(response.LeaderId);
         writer.WriteBytes(compact: false, nullable: false, VoterList.Encode(response.FirstVoters));
         writer.WriteString(compact: false, nullable: false, response.Join);
@@ -126,22 +136,71 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         }
     }
 
+    private static HandshakeFlags EncodeFlags(HandshakeResponse response)
+    {
+        var flags = HandshakeFlags.None;
+        if (response.IsMember)
+        {
+            flags |= HandshakeFlags.IsMember;
+        }
+
+        if (response.KnowsAsker)
+        {
+            flags |= HandshakeFlags.KnowsAsker;
+        }
+
+        if (response.WouldVote)
+        {
+            flags |= HandshakeFlags.WouldVote;
+        }
+
+        if (response.GivesIds)
+        {
+            flags |= HandshakeFlags.GivesIds;
+        }
+
+        return flags;
+    }
+
     private static HandshakeResponse? Read(ref ProtocolReader reader)
     {
         var nodeId = reader.ReadInt32();
         var directoryId = reader.ReadUuid();
         var clusterId = reader.ReadString(compact: false);
         var quorum = new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
-        var flags = reader.ReadInt8();
+        var flags = (HandshakeFlags)reader.ReadInt8();
         var leaderId = reader.ReadInt32();
         var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
-        var join = !reader.Failed && !reader.IsAtEnd ? reader.ReadString(compact: false) : "";
-        directoryId = nodeId == NodeIdDecision.NoId ? reader.ReadUuid() : directoryId;
-        return voters is null
-            ? null
-            : new HandshakeResponse(
-                nodeId, directoryId, clusterId, quorum, (flags & 1) != 0, (flags & 2) != 0, leaderId, voters, join, (flags & 4) != 0,
-                (flags & 8) != 0);
+
+        // The message of an earlier version ends here.
+        var join = "";
+        if (!reader.Failed && !reader.IsAtEnd)
+        {
+            join = reader.ReadString(compact: false);
+        }
+
+        if (nodeId == NodeIdDecision.NoId)
+        {
+            directoryId = reader.ReadUuid();
+        }
+
+        if (voters is null)
+        {
+            return null;
+        }
+
+        return new HandshakeResponse(
+            nodeId,
+            directoryId,
+            clusterId,
+            quorum,
+            flags.HasFlag(HandshakeFlags.IsMember),
+            flags.HasFlag(HandshakeFlags.KnowsAsker),
+            leaderId,
+            voters,
+            join,
+            flags.HasFlag(HandshakeFlags.WouldVote),
+            flags.HasFlag(HandshakeFlags.GivesIds));
     }
 }
 

@@ -20,15 +20,27 @@ internal static class NodeAddress
     public static Address Of(HostPort address, NodeConfiguration configuration) => Of(address.Host, address.Port, configuration.ClusterTls);
 
     /// <param name="host">A host name or address. IPv6 addresses get brackets, because Akka writes them so and compares addresses as strings.</param>
-    public static Address Of(string host, int port, bool tls = false) => new(
-        tls ? "akka.ssl.tcp" : "akka.tcp",
-        SystemName,
-        IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : host,
-        port);
+    public static Address Of(string host, int port, bool tls = false)
+    {
+        if (IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6)
+        {
+            host = $"[{address}]";
+        }
+
+        var protocol = tls ? "akka.ssl.tcp" : "akka.tcp";
+        return new Address(protocol, SystemName, host, port);
+    }
 
     /// <summary>Null for a broker that registered none.</summary>
-    public static Address? Of(BrokerRegistration broker) =>
-        broker.EndPoint(BrokerEndPoint.ClusterListener) is { } endPoint ? Of(endPoint.Host, endPoint.Port, endPoint.SecurityProtocol == Tls) : null;
+    public static Address? Of(BrokerRegistration broker)
+    {
+        if (broker.EndPoint(BrokerEndPoint.ClusterListener) is not { } endPoint)
+        {
+            return null;
+        }
+
+        return Of(endPoint.Host, endPoint.Port, tls: endPoint.SecurityProtocol == Tls);
+    }
 }
 
 /// <summary>A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the leader.</summary>
@@ -47,14 +59,11 @@ internal sealed class Presence
     {
         _quorum = quorum;
         var state = cluster.State;
-        foreach (var member in state.Members.Where(
-            member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed)))
+        var activeMembers = state.Members
+            .Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed));
+        foreach (var member in activeMembers)
         {
-            var detector = cluster.FailureDetector;
-            var isReached = detector.IsMonitoring(member.Address)
-                ? detector.IsAvailable(member.Address)
-                : state.Unreachable.All(other => other.Address != member.Address);
-            if (isReached)
+            if (IsMemberReachable(cluster, state, member.Address))
             {
                 _reached.Add(member.Address);
             }
@@ -82,6 +91,20 @@ internal sealed class Presence
     /// </summary>
     /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
     /// <param name="isReplaced">Whether another broker has registered its address since. Heartbeats from there then prove nothing.</param>
-    public bool Misses(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false) =>
-        (isReplaced || !Has(broker)) && !_quorum.HasContactWith(broker.Id, quorumSilence);
+    public bool Misses(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
+    {
+        var hasHeartbeats = !isReplaced && Has(broker);
+        return !hasHeartbeats && !_quorum.HasContactWith(broker.Id, quorumSilence);
+    }
+
+    private static bool IsMemberReachable(Cluster cluster, ClusterEvent.CurrentClusterState state, Address address)
+    {
+        var detector = cluster.FailureDetector;
+        if (detector.IsMonitoring(address))
+        {
+            return detector.IsAvailable(address);
+        }
+
+        return state.Unreachable.All(member => member.Address != address);
+    }
 }

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace Milena.Host.Membership;
 
-/// <summary>Nodes that have refused this one's actor system because they have downed it. Each refuses every new attempt to reach it.</summary>
+/// <summary>The nodes that have downed and quarantined this node. Each rejects every new connection from it.</summary>
 internal sealed class QuarantinedBy(TimeProvider time)
 {
     /// <summary>How long a rejection counts. A node that has restarted since no longer refuses.</summary>
@@ -12,11 +12,11 @@ internal sealed class QuarantinedBy(TimeProvider time)
 
     public void Add(Address by) => _rejected[by] = time.GetTimestamp();
 
-    /// <summary>Whether more than half of them have refused it lately.</summary>
+    /// <summary>Whether more than half of the given nodes have rejected this node recently.</summary>
     public bool IsMajority(IReadOnlyCollection<Address> others) => 2 * others.Count(Rejected) > others.Count;
 
-    /// <summary>Whether one of them has refused it lately.</summary>
+    /// <summary>Whether one of the given nodes has rejected this node recently.</summary>
     public bool IsAny(IEnumerable<Address> others) => others.Any(Rejected);
 
-    private bool Rejected(Address other) => _rejected.TryGetValue(other, out var at) && time.GetElapsedTime(at) < TimeToLive;
+    private bool Rejected(Address other) => _rejected.TryGetValue(other, out var rejectedAt) && time.GetElapsedTime(rejectedAt) < TimeToLive;
 }

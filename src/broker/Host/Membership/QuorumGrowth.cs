@@ -30,8 +30,7 @@ internal static class QuorumGrowth
             return [];
         }
 
-        var ready = status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica)).Select(replica => replica.Key)
-            .OrderBy(key => key.Id).ToList();
+        var ready = GetCaughtUpObservers(status).OrderBy(key => key.Id).ToList();
         return IsEnough(status, ready.Count) ? ready : [];
     }
 
@@ -46,12 +45,14 @@ internal static class QuorumGrowth
             return [];
         }
 
-        var there = status.Replicas.Count(replica => replica.IsVoter && IsCaughtUp(status, replica) && !status.Replaced.Contains(replica.Key));
-        return there < status.Voters.Majority
-            ? []
-            : [.. status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica)
-                && status.Replaced.Any(voter => voter.Id == replica.Key.Id))
-                .Select(replica => replica.Key)];
+        var presentVoters = status.Replicas.Count(
+            replica => replica.IsVoter && IsCaughtUp(status, replica) && !status.Replaced.Contains(replica.Key));
+        if (presentVoters < status.Voters.Majority)
+        {
+            return [];
+        }
+
+        return [.. GetCaughtUpObservers(status).Where(observer => status.Replaced.Any(voter => voter.Id == observer.Id))];
     }
 
     /// <param name="observers">As <see cref="Observers"/> says.</param>
@@ -71,14 +72,19 @@ internal static class QuorumGrowth
     private static List<HandshakeResponse> Willing(
         IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<HandshakeResponse> responses) =>
     [
-        .. responses.Where(response => response.WouldVote && response.ClusterId == clusterId
-            && observers.Contains(new ReplicaKey(response.NodeId, response.DirectoryId)))
-            .DistinctBy(response => response.NodeId).OrderBy(response => response.NodeId),
+        .. responses
+            .Where(response => response.WouldVote && response.ClusterId == clusterId)
+            .Where(response => observers.Contains(new ReplicaKey(response.NodeId, response.DirectoryId)))
+            .DistinctBy(response => response.NodeId)
+            .OrderBy(response => response.NodeId),
     ];
+
+    private static IEnumerable<ReplicaKey> GetCaughtUpObservers(QuorumStatus status) =>
+        status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica)).Select(replica => replica.Key);
 
     private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) => replica.LastCaughtUpTimestampMs >= status.AtMs - CaughtUpMs;
 
-    private static bool IsEnough(QuorumStatus status, int others) => status.Voters.Count + others >= Voters;
+    private static bool IsEnough(QuorumStatus status, int candidateCount) => status.Voters.Count + candidateCount >= Voters;
 }
 
 /// <summary>
@@ -114,17 +120,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         _metadata = metadata;
         _clusterId = clusterId;
         _requestTimeout = requestTimeout;
-        Receive<Check>(_ =>
-        {
-            var status = _quorum.Status;
-            own.Observe(status);
-            if (status.Role != QuorumRole.Leader && _asking.IsCompleted)
-            {
-                _asking = _quorum.RequestReplacedAsync(_requestTimeout);
-            }
-
-            QueryObservers();
-        });
+        Receive<Check>(_ => CheckVoters(own));
         Receive<Responded>(OnResponse);
         Receive<Removed>(OnRemoved);
         Receive<Added>(OnAdded);
@@ -140,6 +136,18 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     {
         Timers!.StartPeriodicTimer(Check.Instance, Check.Instance, Interval);
         base.PreStart();
+    }
+
+    private void CheckVoters(VoterEligibility eligibility)
+    {
+        var status = _quorum.Status;
+        eligibility.Observe(status);
+        if (status.Role != QuorumRole.Leader && _asking.IsCompleted)
+        {
+            _asking = _quorum.RequestReplacedAsync(_requestTimeout);
+        }
+
+        QueryObservers();
     }
 
     private void QueryObservers()
@@ -162,11 +170,17 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private async Task<Responded> RequestAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
     {
         var brokers = _metadata.Current.Brokers;
-        var addresses = observers.Union(replacements)
-            .Select(key => brokers.TryGetValue(key.Id, out var broker) && !broker.Fenced ? NodeAddress.Of(broker) : null)
-            .OfType<Address>();
-        return new Responded(observers,
-            await Task.WhenAll(addresses.Select(address => HandshakeActor.RequestAsync(system, address, _requestTimeout))));
+        var handshakes = new List<Task<HandshakeResponse?>>();
+        foreach (var candidate in observers.Union(replacements))
+        {
+            if (brokers.TryGetValue(candidate.Id, out var broker) && !broker.Fenced && NodeAddress.Of(broker) is { } address)
+            {
+                handshakes.Add(HandshakeActor.RequestAsync(system, address, _requestTimeout));
+            }
+        }
+
+        var responses = await Task.WhenAll(handshakes);
+        return new Responded(observers, responses);
     }
 
     private void OnResponse(Responded responded)

@@ -23,7 +23,8 @@ internal sealed class VoterEligibility
     {
         _disk = disk;
         _path = Path.Combine(directory, FileName);
-        _isWanted = settings.FindSet("controller.quorum.auto.join.enable") is not { } set || bool.Parse(set);
+        var autoJoin = settings.FindSet("controller.quorum.auto.join.enable");
+        _isWanted = autoJoin is null || bool.Parse(autoJoin);
         _hasVoted = disk.FileExists(_path);
     }
 

@@ -22,6 +22,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     public const int MaxLabelsLength = 1024;
 
     private const string KafkasPrefix = "org.apache.kafka.";
+    private const long LifetimeIntervals = 3;
 
     /// <summary>Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.</summary>
     private static readonly TimeSpan MinLifetime = TimeSpan.FromMinutes(1);
@@ -36,25 +37,27 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private long _dropped;
     private long _sweptAt = time.GetTimestamp();
 
-    private sealed record Series(string Name, bool Rises, double Value, (string Name, string Value)[] Labels);
+    private sealed record Series(string Name, bool IsCounter, double Value, (string Name, string Value)[] Labels)
+    {
+        /// <summary>Identifies the series. The lengths keep values with separators from colliding.</summary>
+        public string BuildKey() =>
+            Name + string.Concat(Labels.Select(label => $",{label.Name}={label.Value.Length}:{label.Value}"));
+    }
 
     private sealed record Push(List<Series> Series, long At, TimeSpan Lifetime);
 
     public bool TryReceive(MetricsClient client, AskedMetrics asked, ReadOnlyMemory<byte> metrics)
     {
-        var series = new Dictionary<string, Series>();
-        var count = 0;
+        var seriesByKey = new Dictionary<string, Series>();
+        var pointCount = 0;
         try
         {
             foreach (var point in PushedPoints.Of(metrics))
             {
-                if (++count <= MaxSeriesOfClient && point is { Value: { } value, Name.Length: > 0 and <= MaxNameLength } && asked.Has(point.Name)
-                    && LabelsOf(client, point) is { } labels)
+                pointCount++;
+                if (pointCount <= MaxSeriesOfClient && TryCreateSeries(client, asked, point) is { } series)
                 {
-                    var name = point.Name.StartsWith(KafkasPrefix, StringComparison.Ordinal) ? point.Name[KafkasPrefix.Length..] : point.Name;
-                    name = "kafka_client_" + Sanitized(name);
-                    var key = name + string.Concat(labels.Select(label => $",{label.Name}={label.Value.Length}:{label.Value}"));
-                    series[key] = new Series(name, point.Rises, value, labels);
+                    seriesByKey[series.BuildKey()] = series;
                 }
             }
         }
@@ -63,8 +66,13 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             return false;
         }
 
-        var lifetime = TimeSpan.FromMilliseconds(asked.IntervalMs * 3L);
-        Keep(client.InstanceId, series.Values, count, lifetime > MinLifetime ? lifetime : MinLifetime);
+        var lifetime = TimeSpan.FromMilliseconds(asked.IntervalMs * LifetimeIntervals);
+        if (lifetime < MinLifetime)
+        {
+            lifetime = MinLifetime;
+        }
+
+        Keep(client.InstanceId, seriesByKey.Values, pointCount, lifetime);
         return true;
     }
 
@@ -86,11 +94,22 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
 
         text.Gauge("milena_client_metrics_clients", "Clients whose pushed metrics this node shows.").Add(pushes.Count);
         text.Counter("milena_client_metrics_dropped_total", "Pushed values that were beyond a limit, not asked for, or no numbers.").Add(dropped);
-        foreach (var metric in pushes.SelectMany(push => push.Series).GroupBy(series => series.Name)
-            .OrderBy(group => group.Key, StringComparer.Ordinal))
+        var metrics = pushes
+            .SelectMany(push => push.Series)
+            .GroupBy(series => series.Name)
+            .OrderBy(group => group.Key, StringComparer.Ordinal);
+        foreach (var metric in metrics)
         {
             const string Help = "Pushed by clients.";
-            _ = metric.First().Rises ? text.Counter(metric.Key, Help) : text.Gauge(metric.Key, Help);
+            if (metric.First().IsCounter)
+            {
+                text.Counter(metric.Key, Help);
+            }
+            else
+            {
+                text.Gauge(metric.Key, Help);
+            }
+
             foreach (var series in metric)
             {
                 text.Add(series.Value, series.Labels);
@@ -98,7 +117,30 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         }
     }
 
-    private void Keep(string instanceId, IEnumerable<Series> pushed, int count, TimeSpan lifetime)
+    /// <returns>Null if the point has no number, was not requested, or exceeds a bound.</returns>
+    private static Series? TryCreateSeries(MetricsClient client, AskedMetrics asked, PushedPoint point)
+    {
+        var hasValidName = point.Name.Length is > 0 and <= MaxNameLength;
+        if (point.Value is not { } value || !hasValidName || !asked.Has(point.Name))
+        {
+            return null;
+        }
+
+        if (LabelsOf(client, point) is not { } labels)
+        {
+            return null;
+        }
+
+        var name = point.Name;
+        if (name.StartsWith(KafkasPrefix, StringComparison.Ordinal))
+        {
+            name = name[KafkasPrefix.Length..];
+        }
+
+        return new Series("kafka_client_" + Sanitized(name), point.Rises, value, labels);
+    }
+
+    private void Keep(string instanceId, IEnumerable<Series> pushed, int pointCount, TimeSpan lifetime)
     {
         lock (_gate)
         {
@@ -113,17 +155,17 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             {
                 if (_rises.Count < MaxNames)
                 {
-                    _rises.TryAdd(series.Name, series.Rises);
+                    _rises.TryAdd(series.Name, series.IsCounter);
                 }
 
-                if (_rises.TryGetValue(series.Name, out var rises))
+                if (_rises.TryGetValue(series.Name, out var isCounter))
                 {
-                    kept.Add(series with { Rises = rises });
+                    kept.Add(series with { IsCounter = isCounter });
                 }
             }
 
-            _series = _series + kept.Count;
-            _dropped = _dropped + count - kept.Count;
+            _series += kept.Count;
+            _dropped += pointCount - kept.Count;
             if (kept.Count > 0)
             {
                 _pushes[instanceId] = new Push(kept, time.GetTimestamp(), lifetime);
@@ -140,26 +182,39 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         }
     }
 
-    private void Forget(string instanceId) => _series -= _pushes.Remove(instanceId, out var push) ? push.Series.Count : 0;
+    private void Forget(string instanceId)
+    {
+        if (_pushes.Remove(instanceId, out var push))
+        {
+            _series -= push.Series.Count;
+        }
+    }
 
     /// <returns>Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.</returns>
     private static (string Name, string Value)[]? LabelsOf(MetricsClient client, PushedPoint point)
     {
-        (string Name, string Value)[] own =
+        (string Name, string Value)[] clientLabels =
         [
             ("client_id", client.ClientId ?? ""), ("client_instance_id", client.InstanceId),
             ("client_software_name", client.SoftwareName), ("client_software_version", client.SoftwareVersion),
         ];
         var attributes = point.Attributes.Take(MaxAttributes + 1).ToList();
-        if (attributes.Count > MaxAttributes || own.Concat(attributes).Sum(label => label.Name.Length + label.Value.Length) > MaxLabelsLength)
+        if (attributes.Count > MaxAttributes || clientLabels.Concat(attributes).Sum(label => label.Name.Length + label.Value.Length) > MaxLabelsLength)
         {
             return null;
         }
 
+        var attributeLabels = attributes
+            .Where(attribute => attribute.Name.Length > 0 && attribute.Value.Length > 0)
+            .Select(attribute => (Name: ToLabelName(attribute.Name), attribute.Value));
+        return [.. clientLabels.Concat(attributeLabels).DistinctBy(label => label.Name).OrderBy(label => label.Name, StringComparer.Ordinal)];
+    }
+
+    private static string ToLabelName(string attributeName)
+    {
         // Prometheus refuses a whole page for one label that starts with a digit, and reserves those that start with two underscores.
-        var named = attributes.Where(attribute => attribute.Name.Length > 0 && attribute.Value.Length > 0)
-            .Select(attribute => (Name: (char.IsAsciiLetter(attribute.Name[0]) ? "" : "key_") + Sanitized(attribute.Name), attribute.Value));
-        return [.. own.Concat(named).DistinctBy(label => label.Name).OrderBy(label => label.Name, StringComparer.Ordinal)];
+        var prefix = char.IsAsciiLetter(attributeName[0]) ? "" : "key_";
+        return prefix + Sanitized(attributeName);
     }
 
     /// <summary>In lower case, because the names of OpenTelemetry's instruments ignore case.</summary>

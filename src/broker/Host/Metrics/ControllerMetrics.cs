@@ -5,8 +5,8 @@ using Milena.Metrics;
 namespace Milena.Host.Metrics;
 
 /// <summary>
-/// The cluster as the controller sees it, and the metadata quorum. Every node knows the same; the sum over all nodes makes sense for the active
-/// controller alone.
+/// Metrics of the controller and the metadata quorum. Every node reports the same cluster, so only the count of active
+/// controllers should be summed over nodes.
 /// </summary>
 internal sealed class ControllerMetrics(MetadataStore metadata, ReplicatedMetadataLog quorum, PartitionChanges changes) : IMetricsSource
 {
@@ -14,6 +14,12 @@ internal sealed class ControllerMetrics(MetadataStore metadata, ReplicatedMetada
     {
         var image = metadata.Current;
         var status = quorum.Status;
+        WriteControllerMetrics(text, image, status);
+        WriteQuorumMetrics(text, status);
+    }
+
+    private void WriteControllerMetrics(MetricsText text, MetadataImage image, QuorumStatus status)
+    {
         var partitions = image.TopicsByName.Values.SelectMany(topic => topic.Partitions).ToList();
         text.Gauge("kafka_controller_kafkacontroller_activecontrollercount", "1 on the node that decides for the cluster.")
             .Add(status.Role == QuorumRole.Leader ? 1 : 0);
@@ -29,6 +35,10 @@ internal sealed class ControllerMetrics(MetadataStore metadata, ReplicatedMetada
             .Add(image.Brokers.Values.Count(broker => broker.Fenced));
         text.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Leaders that were elected although they lacked records.")
             .Add(changes.UncleanElections);
+    }
+
+    private void WriteQuorumMetrics(MetricsText text, QuorumStatus status)
+    {
         text.Gauge("kafka_server_raftmetrics_current_leader", "The node that leads the metadata quorum; -1 while none does.")
             .Add(status.LeaderId ?? -1);
         text.Gauge("kafka_server_raftmetrics_current_epoch", "The epoch of the metadata quorum.").Add(status.Epoch);

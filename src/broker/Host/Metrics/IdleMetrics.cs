@@ -2,7 +2,7 @@ using Milena.Metrics;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>What boards for Kafka show as the idle time of network threads and of request threads.</summary>
+/// <summary>The metrics that Kafka dashboards show as the idle time of network threads and request threads.</summary>
 /// <remarks>
 /// A node has one thread per core for sockets and requests, and adds more while they block. Its limit is therefore the cores, and both metrics
 /// are the share of the cores' time that this process has left unused.
@@ -22,7 +22,8 @@ internal sealed class IdleMetrics : IMetricsSource
     public IdleMetrics(TimeProvider time)
     {
         _time = time;
-        _atWindowBefore = _atWindow = Now;
+        _atWindow = Now;
+        _atWindowBefore = _atWindow;
     }
 
     private (long At, TimeSpan Used) Now => (_time.GetTimestamp(), Environment.CpuUsage.TotalTime);
@@ -46,7 +47,13 @@ internal sealed class IdleMetrics : IMetricsSource
             }
 
             var available = _time.GetElapsedTime(_atWindowBefore.At, now.At) * Environment.ProcessorCount;
-            return available > TimeSpan.Zero ? Math.Clamp(1 - ((now.Used - _atWindowBefore.Used) / available), 0, 1) : 1;
+            if (available <= TimeSpan.Zero)
+            {
+                return 1;
+            }
+
+            var used = now.Used - _atWindowBefore.Used;
+            return Math.Clamp(1 - (used / available), 0, 1);
         }
     }
 }

@@ -48,23 +48,47 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
             }
 
             _listener.RecordObservableInstruments();
-            foreach (var (name, (instrument, values)) in _series)
+            foreach (var (name, series) in _series)
             {
-                var help = instrument.Description ?? instrument.Name;
-                var kind = instrument.GetType().GetGenericTypeDefinition();
-                var isHistogram = kind == typeof(Histogram<>);
-                var rises = kind == typeof(Counter<>) || kind == typeof(ObservableCounter<>);
-                _ = isHistogram ? text.Summary(name, help) : rises ? text.Counter(name, help) : text.Gauge(name, help);
-                foreach (var (tags, sum, count) in values.Values)
-                {
-                    (string, string)[] labels = [.. tags.Select(tag => (NameOf(tag.Key), $"{tag.Value}"))];
-                    _ = isHistogram ? text.AddTo("_sum", sum, labels).AddTo("_count", count, labels) : text.Add(sum, labels);
-                }
+                WriteSeries(text, name, series);
             }
         }
     }
 
     public void Dispose() => _listener.Dispose();
+
+    private static void WriteSeries(MetricsText text, string name, Series series)
+    {
+        var instrument = series.Instrument;
+        var help = instrument.Description ?? instrument.Name;
+        var kind = instrument.GetType().GetGenericTypeDefinition();
+        var isHistogram = kind == typeof(Histogram<>);
+        if (isHistogram)
+        {
+            text.Summary(name, help);
+        }
+        else if (kind == typeof(Counter<>) || kind == typeof(ObservableCounter<>))
+        {
+            text.Counter(name, help);
+        }
+        else
+        {
+            text.Gauge(name, help);
+        }
+
+        foreach (var (tags, sum, count) in series.Values.Values)
+        {
+            (string, string)[] labels = [.. tags.Select(tag => (NameOf(tag.Key), $"{tag.Value}"))];
+            if (isHistogram)
+            {
+                text.AddTo("_sum", sum, labels).AddTo("_count", count, labels);
+            }
+            else
+            {
+                text.Add(sum, labels);
+            }
+        }
+    }
 
     private void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
@@ -72,16 +96,23 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
         lock (_lock)
         {
             var series = SeriesOf(instrument);
-            var (known, sum, count) = series.Values.GetValueOrDefault(key);
-            series.Values[key] = (known ?? tags.ToArray(), sum + value, count + 1);
+            var (storedTags, sum, count) = series.Values.GetValueOrDefault(key);
+            series.Values[key] = (storedTags ?? tags.ToArray(), sum + value, count + 1);
         }
     }
 
     private Series SeriesOf(Instrument instrument)
     {
-        // As Prometheus' own exporters name what is measured in seconds.
-        var name = NameOf(instrument.Unit == "s" ? $"{instrument.Name}_seconds" : instrument.Name);
-        return _series.TryGetValue(name, out var series) ? series : _series[name] = new Series(instrument, []);
+        // Prometheus' own exporters add this suffix to metrics that are measured in seconds.
+        var suffix = instrument.Unit == "s" ? "_seconds" : "";
+        var name = NameOf(instrument.Name + suffix);
+        if (!_series.TryGetValue(name, out var series))
+        {
+            series = new Series(instrument, []);
+            _series[name] = series;
+        }
+
+        return series;
     }
 
     private static string NameOf(string name) => string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));

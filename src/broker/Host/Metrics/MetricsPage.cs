@@ -15,7 +15,7 @@ public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
     public async Task<ReadOnlyMemory<byte>> WriteAsync(CancellationToken cancellation)
     {
         var text = new MetricsText();
-        await WriteAsync(sources, text, cancellation);
+        await CollectMetricsAsync(sources, text, cancellation);
         return text.Written;
     }
 
@@ -23,11 +23,11 @@ public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
     public async Task<MetricsList> ListAsync(CancellationToken cancellation)
     {
         var list = new MetricsList();
-        await WriteAsync([.. sources.Where(source => source is not MeterMetrics)], list, cancellation);
+        await CollectMetricsAsync([.. sources.Where(source => source is not MeterMetrics)], list, cancellation);
         return list;
     }
 
-    private static async Task WriteAsync(IReadOnlyList<IMetricsSource> sources, MetricsText text, CancellationToken cancellation)
+    private static async Task CollectMetricsAsync(IReadOnlyList<IMetricsSource> sources, MetricsText text, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);

@@ -2,7 +2,7 @@ using Milena.Metadata.Image;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>Counts what happens to partitions, as the committed metadata tells it.</summary>
+/// <summary>Counts ISR changes and unclean elections in the committed metadata.</summary>
 internal sealed class PartitionChanges
 {
     private readonly int _brokerId;
@@ -43,21 +43,30 @@ internal sealed class PartitionChanges
         _before = change.Image;
     }
 
-    private void Count(PartitionRegistration before, PartitionRegistration now)
+    private void Count(PartitionRegistration before, PartitionRegistration after)
     {
-        if (ReferenceEquals(before, now))
+        if (ReferenceEquals(before, after))
         {
             return;
         }
 
-        if (now.LeaderRecoveryState > before.LeaderRecoveryState)
+        if (after.LeaderRecoveryState > before.LeaderRecoveryState)
         {
             Interlocked.Increment(ref _uncleanElections);
         }
 
-        if (now.Leader == _brokerId && now.Isr.Length != before.Isr.Length)
+        if (after.Leader != _brokerId)
         {
-            Interlocked.Increment(ref now.Isr.Length < before.Isr.Length ? ref _shrinks : ref _expands);
+            return;
+        }
+
+        if (after.Isr.Length < before.Isr.Length)
+        {
+            Interlocked.Increment(ref _shrinks);
+        }
+        else if (after.Isr.Length > before.Isr.Length)
+        {
+            Interlocked.Increment(ref _expands);
         }
     }
 }

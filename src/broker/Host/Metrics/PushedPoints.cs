@@ -15,70 +15,105 @@ internal readonly record struct PushedPoint(string Name, bool Rises, double? Val
 /// </remarks>
 internal static class PushedPoints
 {
+    // Fields of MetricsData, ResourceMetrics, Resource and ScopeMetrics.
     private const int Resources = 1;
     private const int Resource = 1;
     private const int ResourceAttributes = 1;
     private const int Scopes = 2;
     private const int Metrics = 2;
+
+    // Fields of Metric.
     private const int MetricName = 1;
     private const int Gauge = 5;
     private const int Sum = 7;
+
+    // Fields of Gauge and Sum.
     private const int Points = 1;
     private const int Temporality = 2;
     private const int IsMonotonic = 3;
+
+    // Fields of NumberDataPoint.
     private const int AsDouble = 4;
     private const int AsInteger = 6;
     private const int PointAttributes = 7;
+
+    // Fields of KeyValue.
+    private const int AttributeKey = 1;
+    private const int AttributeValue = 2;
+
+    // Fields of AnyValue.
+    private const int StringValue = 1;
+    private const int BoolValue = 2;
+    private const int IntegerValue = 3;
+    private const int DoubleValue = 4;
+
+    /// <summary>The value of <see cref="Temporality"/> for totals.</summary>
     private const ulong Cumulative = 2;
 
-    /// <param name="Bytes">Of a string or a message.</param>
-    /// <param name="Bits">Of a number.</param>
+    /// <param name="Bytes">The content of a string or a message.</param>
+    /// <param name="Bits">The bits of a number.</param>
     private readonly record struct Field(int Number, ByteString Bytes, ulong Bits);
 
     public static IEnumerable<PushedPoint> Of(ReadOnlyMemory<byte> data)
     {
         foreach (var resource in All(UnsafeByteOperations.UnsafeWrap(data), Resources))
         {
-            var shared = All(resource, Resource).SelectMany(byteString => All(byteString, ResourceAttributes)).Select(AttributeOf).ToList();
-            foreach (var point in All(resource, Scopes).SelectMany(scope => All(scope, Metrics)).SelectMany(metric => PointsOf(metric, shared)))
+            var resourceAttributes = All(resource, Resource)
+                .SelectMany(message => All(message, ResourceAttributes))
+                .Select(AttributeOf)
+                .ToList();
+            var metrics = All(resource, Scopes).SelectMany(scope => All(scope, Metrics));
+            foreach (var point in metrics.SelectMany(metric => PointsOf(metric, resourceAttributes)))
             {
                 yield return point;
             }
         }
     }
 
-    private static IEnumerable<PushedPoint> PointsOf(ByteString metric, List<(string Name, string Value)> shared)
+    private static IEnumerable<PushedPoint> PointsOf(ByteString metric, List<(string Name, string Value)> resourceAttributes)
     {
         var name = Last(metric, MetricName)?.Bytes.ToStringUtf8() ?? "";
         if (Last(metric, Gauge, Sum) is not { } data)
         {
-            return [new PushedPoint(name, false, null, [])];
+            return [new PushedPoint(name, Rises: false, Value: null, Attributes: [])];
         }
 
-        var rises = data.Number == Sum && Last(data.Bytes, Temporality)?.Bits == Cumulative && Last(data.Bytes, IsMonotonic)?.Bits == 1;
-        return All(data.Bytes, Points).Select(point => new PushedPoint(
-            name,
-            rises,
-            Last(point, AsDouble, AsInteger) switch
-            {
-                { Number: AsDouble } number => BitConverter.UInt64BitsToDouble(number.Bits),
-                { } number => unchecked((long)number.Bits),
-                _ => null,
-            },
-            All(point, PointAttributes).Select(AttributeOf).Concat(shared)));
+        var isCounter = data.Number == Sum
+            && Last(data.Bytes, Temporality)?.Bits == Cumulative
+            && Last(data.Bytes, IsMonotonic)?.Bits == 1;
+        return All(data.Bytes, Points).Select(point =>
+        {
+            var attributes = All(point, PointAttributes).Select(AttributeOf).Concat(resourceAttributes);
+            return new PushedPoint(name, isCounter, ReadPointValue(point), attributes);
+        });
     }
 
-    /// <summary>A <c>KeyValue</c>. Its value is a string (1), a boolean (2), an integer (3) or a double (4); any other counts as empty.</summary>
-    private static (string Name, string Value) AttributeOf(ByteString pair) => (
-        Last(pair, 1)?.Bytes.ToStringUtf8() ?? "",
-        Last(Last(pair, 2)?.Bytes ?? ByteString.Empty, 1, 2, 3, 4) switch
+    private static double? ReadPointValue(ByteString point) => Last(point, AsDouble, AsInteger) switch
+    {
+        { Number: AsDouble } number => BitConverter.UInt64BitsToDouble(number.Bits),
+        { } integer => unchecked((long)integer.Bits),
+        _ => null,
+    };
+
+    /// <summary>Reads a <c>KeyValue</c>. A value that is no string, boolean or number counts as empty.</summary>
+    private static (string Name, string Value) AttributeOf(ByteString pair)
+    {
+        var name = Last(pair, AttributeKey)?.Bytes.ToStringUtf8() ?? "";
+        var anyValue = Last(pair, AttributeValue)?.Bytes ?? ByteString.Empty;
+        if (Last(anyValue, StringValue, BoolValue, IntegerValue, DoubleValue) is not { } field)
         {
-            { Number: 1 } text => text.Bytes.ToStringUtf8(),
-            { Number: 2 } flag => flag.Bits == 0 ? "false" : "true",
-            { Number: 3 } integer => FormattableString.Invariant($"{unchecked((long)integer.Bits)}"),
-            { } number => FormattableString.Invariant($"{BitConverter.UInt64BitsToDouble(number.Bits)}"),
-            _ => "",
-        });
+            return (name, "");
+        }
+
+        var value = field.Number switch
+        {
+            StringValue => field.Bytes.ToStringUtf8(),
+            BoolValue => field.Bits == 0 ? "false" : "true",
+            IntegerValue => FormattableString.Invariant($"{unchecked((long)field.Bits)}"),
+            _ => FormattableString.Invariant($"{BitConverter.UInt64BitsToDouble(field.Bits)}"),
+        };
+        return (name, value);
+    }
 
     private static IEnumerable<ByteString> All(ByteString message, int number) =>
         Fields(message).Where(field => field.Number == number).Select(field => field.Bytes);
@@ -90,7 +125,7 @@ internal static class PushedPoints
     private static IEnumerable<Field> Fields(ByteString message)
     {
         using var input = message.CreateCodedInput();
-        while (input.ReadTag() is var tag and not 0)
+        for (var tag = input.ReadTag(); tag != 0; tag = input.ReadTag())
         {
             var number = WireFormat.GetTagFieldNumber(tag);
             switch (WireFormat.GetTagWireType(tag))

@@ -34,17 +34,12 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
             }
         }
 
-        foreach (var (part, name, what) in Parts)
+        foreach (var (part, name, description) in Parts)
         {
-            text.Summary($"kafka_network_requestmetrics_{name}", $"Milliseconds {what}. Quantiles are of the last minutes.");
+            text.Summary($"kafka_network_requestmetrics_{name}", $"Milliseconds {description}. Quantiles are of the last minutes.");
             foreach (var api in apis)
             {
-                var readings = api.Select(kind => (kind.IsOfFollowers, Reading: kind[part].Read())).ToList();
-                Write(text, $"{api.Key}", readings.Select(reading => reading.Reading).Aggregate((all, reading) => all.With(reading)));
-                if (api.Key == ApiKey.Fetch)
-                {
-                    readings.ForEach(reading => Write(text, reading.IsOfFollowers ? "FetchFollower" : "FetchConsumer", reading.Reading));
-                }
+                WriteApiTimes(text, api, part);
             }
         }
 
@@ -55,7 +50,24 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
         }
     }
 
-    private static void Write(MetricsText text, string kind, Durations.Reading reading)
+    private static void WriteApiTimes(MetricsText text, IGrouping<ApiKey, RequestTimes.Kind> api, RequestPart part)
+    {
+        var readings = api.Select(kind => (kind.IsOfFollowers, Reading: kind[part].Read())).ToList();
+        var total = readings.Select(entry => entry.Reading).Aggregate((sum, reading) => sum.With(reading));
+        WriteSummary(text, $"{api.Key}", total);
+        if (api.Key != ApiKey.Fetch)
+        {
+            return;
+        }
+
+        foreach (var (isOfFollowers, reading) in readings)
+        {
+            var kind = isOfFollowers ? "FetchFollower" : "FetchConsumer";
+            WriteSummary(text, kind, reading);
+        }
+    }
+
+    private static void WriteSummary(MetricsText text, string kind, Durations.Reading reading)
     {
         var request = ("request", kind);
         foreach (var quantile in Quantiles)

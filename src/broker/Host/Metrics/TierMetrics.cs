@@ -6,7 +6,7 @@ using Milena.Tier;
 namespace Milena.Host.Metrics;
 
 /// <summary>
-/// What goes to the tiered storage and comes from there, by the names that Kafka's metrics have in Prometheus; and whether it can be used.
+/// The traffic and availability of the tiered storage, under the names that Kafka's metrics have in Prometheus.
 /// </summary>
 /// <param name="tiers">Null without tiered storage.</param>
 internal sealed class TierMetrics(TierMaintenance? tiers, MetadataStore metadata) : IMetricsSource
@@ -30,12 +30,12 @@ internal sealed class TierMetrics(TierMaintenance? tiers, MetadataStore metadata
         }
 
         var topics = tiers.TrafficOf(metadata.Current.TopicsByName.ContainsKey);
-        foreach (var (name, help, of) in Counts)
+        foreach (var (name, help, getCount) in Counts)
         {
-            text.Counter($"kafka_server_brokertopicmetrics_{name}_total", help + " Without a topic: of all.").Add(of(tiers.Traffic).Value);
+            text.Counter($"kafka_server_brokertopicmetrics_{name}_total", help + " Without a topic: of all.").Add(getCount(tiers.Traffic).Value);
             foreach (var (topic, traffic) in topics)
             {
-                text.Add(of(traffic).Value, ("topic", topic));
+                text.Add(getCount(traffic).Value, ("topic", topic));
             }
         }
     }

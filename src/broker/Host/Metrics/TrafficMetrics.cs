@@ -24,12 +24,12 @@ internal sealed class TrafficMetrics(BrokerTraffic traffic, MetadataStore metada
     {
         traffic.Keep(metadata.Current.TopicsByName.ContainsKey);
         var topics = traffic.Topics.OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
-        foreach (var (name, help, of) in Counts)
+        foreach (var (name, help, getCount) in Counts)
         {
-            text.Counter($"kafka_server_brokertopicmetrics_{name}_total", help + " Without a topic: of all.").Add(of(traffic.All).Value);
+            text.Counter($"kafka_server_brokertopicmetrics_{name}_total", help + " Without a topic: of all.").Add(getCount(traffic.All).Value);
             foreach (var (topic, topicTraffic) in topics)
             {
-                text.Add(of(topicTraffic).Value, ("topic", topic));
+                text.Add(getCount(topicTraffic).Value, ("topic", topic));
             }
         }
     }

@@ -1,6 +1,6 @@
 namespace Milena.Host.Modules;
 
-/// <summary>What serves a <see cref="ServicePort"/>, for the greeting and for other modules.</summary>
+/// <summary>The endpoint that serves a <see cref="ServicePort"/>, for the startup banner and for other modules.</summary>
 public interface IServiceEndpoint
 {
     ServicePort Port { get; }

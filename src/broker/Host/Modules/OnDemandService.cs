@@ -55,6 +55,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     private bool HasWork => WorkTopic is { } topic && node.Cluster.MayHaveTopic(topic);
 
+    private bool HasWatchEnded => _loading is not null || _sockets is null;
+
     public virtual Task StartAsync(CancellationToken stopping)
     {
         _sockets = node.PortOf(port).Bind();
@@ -67,7 +69,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         // A node without a broker exists for its services, and does not see topics appear.
         if (node.Broker is not { } broker || LoadsAtStart || HasWork)
         {
-            return _loading = ServeAsync();
+            var loading = ServeAsync();
+            _loading = loading;
+            return loading;
         }
 
         _ = SupervisedLoop.Restarts((error, pause) => NotWatching(node.Log, port.Noun, pause, error))
@@ -88,12 +92,16 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
                 return Task.CompletedTask;
             }
 
-            return _loading ??= SupervisedLoop.Ends(GiveUp).Start(LoadWhenPossibleAsync, CancellationToken.None);
+            _loading ??= SupervisedLoop.Ends(GiveUp).Start(LoadWhenPossibleAsync, CancellationToken.None);
+            return _loading;
         }
     }
 
-    public Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<string>>(_failure is null ? [] : [$"The {port.Noun} failed to load: {_failure}"]);
+    public Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        IReadOnlyList<string> warnings = _failure is null ? [] : [$"The {port.Noun} failed to load: {_failure}"];
+        return Task.FromResult(warnings);
+    }
 
     public Task DrainAsync() => EndAsync(DrainServerAsync);
 
@@ -112,7 +120,10 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     protected virtual Task KillServerAsync() => StopServerAsync();
 
-    /// <summary>Leaves the connection for the server to accept. No asynchronous call of .NET does that.</summary>
+    /// <summary>
+    /// Blocks until a client connects, and leaves the connection for the server to accept. No asynchronous call of .NET
+    /// does that.
+    /// </summary>
     private void WatchPort()
     {
         while (_loading is null && _sockets is { } sockets)
@@ -122,7 +133,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             {
                 Socket.Select(readable, null, null, SelectTimeout);
             }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException && (_loading is not null || _sockets is null))
+            catch (Exception e) when (e is SocketException or ObjectDisposedException && HasWatchEnded)
             {
                 // The node or the server has closed the port.
                 return;
@@ -148,7 +159,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         while (!_isEnding)
         {
             // Check first, because .NET remembers some failures of code that runs for the first time.
-            var shortage = FindShortage() ?? await TryLoadAsync();
+            var shortage = FindShortage();
+            shortage ??= await TryLoadAsync();
             if (shortage is null)
             {
                 _failure = null;
@@ -172,7 +184,12 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             return "File descriptors are short.";
         }
 
-        return OwnThreads.CanStart(ThreadsOfLoad) ? null : "Threads are short: see ulimit -u, or the pids limit of the container.";
+        if (!OwnThreads.CanStart(ThreadsOfLoad))
+        {
+            return "Threads are short: see ulimit -u, or the pids limit of the container.";
+        }
+
+        return null;
     }
 
     /// <returns>The shortage that has failed the load; null if the server runs.</returns>

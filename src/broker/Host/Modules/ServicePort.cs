@@ -17,7 +17,7 @@ public enum PortRights
 
 /// <summary>A port at which a module serves an API.</summary>
 /// <param name="Key">Gives the setting <c>milena.KEY.listen</c>, the option <c>--KEY-listen</c> and the role.</param>
-/// <param name="Name">In lists, such as the greeting.</param>
+/// <param name="Name">The name in lists, such as the startup banner.</param>
 /// <param name="Help">Follows "where" in the program's help.</param>
 public sealed record ServicePort(string Key, string Name, int DefaultPort, string Help)
 {
@@ -29,7 +29,7 @@ public sealed record ServicePort(string Key, string Name, int DefaultPort, strin
 
     public bool IsHttp { get; init; } = true;
 
-    /// <summary>Whether people open it in a browser. The greeting names it first.</summary>
+    /// <summary>Whether people open it in a browser. The startup banner names it first.</summary>
     public bool IsForBrowsers { get; init; }
 
     public PortRights Rights { get; init; }

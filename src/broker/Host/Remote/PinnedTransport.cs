@@ -38,9 +38,15 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
 
     private void Check(string address, string? clusterId)
     {
-        if (clusterId is not null && Interlocked.CompareExchange(ref _clusterId, clusterId, null) is { } known && known != clusterId)
+        if (clusterId is null)
         {
-            var reason = $"{address} belongs to the cluster {clusterId}, and this node's services have the state of the cluster {known}. "
+            return;
+        }
+
+        var pinnedId = Interlocked.CompareExchange(ref _clusterId, clusterId, null);
+        if (pinnedId is not null && pinnedId != clusterId)
+        {
+            var reason = $"{address} belongs to the cluster {clusterId}, and this node's services have the state of the cluster {pinnedId}. "
                 + "Start the node again to use the new cluster.";
             terminator.Fail(reason);
             throw new IOException(reason);

@@ -110,7 +110,8 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     {
         try
         {
-            ClusterId = (await _client.Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
+            var cluster = await _client.Admin.DescribeClusterAsync(cancellation: cancellation);
+            ClusterId = cluster.Id ?? "";
             if (_lastError is not null)
             {
                 IsReachable(_log, _settings.Servers);

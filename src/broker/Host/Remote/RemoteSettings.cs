@@ -40,8 +40,12 @@ public sealed class RemoteSettings
 
         var security = SecurityOptions.From(Find);
         Security = new ClientSecurity(security);
-        // The services of a cluster mostly have certificates from the authority of its brokers.
-        _trusted = security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current.Trusted : null;
+        if (security.Tls is { } tls)
+        {
+            // The services of a cluster mostly have certificates from the authority of its brokers.
+            _trusted = new CertificateStores(tls, TimeProvider.System).Current.Trusted;
+        }
+
         _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => Find(key) is not null).ToDictionary(key => key, ParseUrl);
     }
 
@@ -82,22 +86,30 @@ public sealed class RemoteSettings
         }
     }
 
-    /// <summary>Nodes of all roles may share a file or an environment, so a broker that was asked for by name only warns.</summary>
+    /// <summary>
+    /// Nodes of all roles may share a file or an environment, so client settings cause only a warning if the broker
+    /// role is set explicitly.
+    /// </summary>
     /// <exception cref="StartupException">The node has client settings and no roles, and would start a cluster of its own.</exception>
     internal static void CheckOnBroker(GivenSettings given)
     {
         foreach (var key in OwnKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
         {
-            given.Warnings.Add(given.Own.ContainsKey(NodeKeys.Roles)
-                ? $"{key} has no effect on a node with the role '{NodeRoles.Broker}'."
-                : throw new StartupException($"{key} is for a node without a broker: name its services, as in --roles sql,connect."));
+            if (!given.Own.ContainsKey(NodeKeys.Roles))
+            {
+                throw new StartupException($"{key} is for a node without a broker: name its services, as in --roles sql,connect.");
+            }
+
+            given.Warnings.Add($"{key} has no effect on a node with the role '{NodeRoles.Broker}'.");
         }
     }
 
     /// <summary>Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.</summary>
     private static HostPort ParseBroker(string text)
     {
-        if (HostPort.Parse(text.Split("://")[^1], "--bootstrap-server") is not { Port: > 0 } broker || Uri.CheckHostName(broker.Host) == UriHostNameType.Unknown)
+        var address = text.Split("://")[^1];
+        var broker = HostPort.Parse(address, "--bootstrap-server");
+        if (broker.Port <= 0 || Uri.CheckHostName(broker.Host) == UriHostNameType.Unknown)
         {
             throw new StartupException($"'{text}' is no value for --bootstrap-server: it takes HOST:PORT.");
         }
@@ -105,10 +117,16 @@ public sealed class RemoteSettings
         return broker;
     }
 
-    /// <summary>A worker's file is easily taken for a client's, and the node would then join the default group.</summary>
-    private static string? Check(string key) => key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic"
-        ? $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE."
-        : Known.Check(key);
+    private static string? Check(string key)
+    {
+        // A Connect worker's file is easily taken for a client's, and the node would then join the default group.
+        if (key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic")
+        {
+            return $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE.";
+        }
+
+        return Known.Check(key);
+    }
 
     private static IEnumerable<string> OwnKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
@@ -153,11 +171,22 @@ public sealed class RemoteSettings
     /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
     private Uri ParseUrl(string key)
     {
-        if (Find(key) is not { } text || text.Contains(',', StringComparison.Ordinal) || !Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+        if (Find(key) is not { } text || TryParseBaseUrl(text) is not { Scheme: "http" or "https", UserInfo: "" } url)
         {
             throw new FormatException($"{key} must be one URL with http or https and without a user.");
         }
 
         return url;
+    }
+
+    /// <returns>The URL with a trailing slash; null if the text is malformed, or a list.</returns>
+    private static Uri? TryParseBaseUrl(string text)
+    {
+        if (text.Contains(',', StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        return Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) ? url : null;
     }
 }

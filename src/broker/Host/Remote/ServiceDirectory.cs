@@ -10,7 +10,7 @@ namespace Milena.Host.Remote;
 /// No controller gives such a node an id, and two nodes with the default one would fence each other in the groups of SQL's queries. So the id is
 /// random, and above those that people give to brokers.
 /// </remarks>
-internal sealed class ServiceDirectory(int nodeId, IDisposable held) : IDisposable
+internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : IDisposable
 {
     private const string IdFile = "service-node.id";
     private const int MinId = 1_000_000_000;
@@ -21,11 +21,11 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable held) : IDisposab
     public static ServiceDirectory Open(string path)
     {
         var disk = PhysicalDisk.Instance;
-        IDisposable? held = null;
+        IDisposable? directoryLock = null;
         try
         {
             disk.CreateFolder(path);
-            held = disk.TryLock(Path.Combine(path, LogDirectory.LockFile))
+            directoryLock = disk.TryLock(Path.Combine(path, LogDirectory.LockFile))
                 ?? throw new StartupException($"Another node uses the directory {path}. Give this one a directory of its own with --data.");
             var file = Path.Combine(path, IdFile);
             // A lost id costs one rebalance, so a damaged file is replaced.
@@ -35,14 +35,14 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable held) : IDisposab
                 disk.Replace(file, Encoding.ASCII.GetBytes(id.ToString(CultureInfo.InvariantCulture)), sync: true);
             }
 
-            return new ServiceDirectory(id, held);
+            return new ServiceDirectory(id, directoryLock);
         }
         catch (Exception e) when (e.IsDiskError())
         {
-            held?.Dispose();
+            directoryLock?.Dispose();
             throw new StartupException($"The directory {path} cannot be used: {e.Message.TrimEnd('.')}. Choose another one with --data.");
         }
     }
 
-    public void Dispose() => held.Dispose();
+    public void Dispose() => directoryLock.Dispose();
 }

@@ -15,25 +15,26 @@ internal sealed record BrokerLogin(string Listener, string User, string Password
 /// <summary>How this node authenticates to other brokers, on their shared listener (<c>inter.broker.listener.name</c>).</summary>
 internal static class BrokerSecurity
 {
+    private const short PlaintextProtocol = 0;
+    private const string PlainMechanism = "PLAIN";
+
     /// <returns>Null where that listener has neither TLS nor SASL.</returns>
     /// <exception cref="StartupException">Other brokers would not let this one in: a setting is missing, or not understood.</exception>
     public static ClientSecurity? Of(NodeConfiguration configuration)
     {
         var listener = ListenerOf(configuration);
-        if (listener is null || listener.SecurityProtocol == 0)
+        if (listener is null || listener.SecurityProtocol == PlaintextProtocol)
         {
             return null;
         }
 
         var mechanism = MechanismOf(configuration);
-        string? Find(string name) => FindFor(configuration, listener, mechanism, name);
+        string? FindSetting(string name) => FindFor(configuration, listener, mechanism, name);
         try
         {
-            return new ClientSecurity(new SecurityOptions
-            {
-                Tls = listener.HasTls ? TlsOptions.From(Find) : null,
-                Sasl = listener.HasSasl ? SaslOptions.From(Find, mechanism) : null,
-            });
+            var tls = listener.HasTls ? TlsOptions.From(FindSetting) : null;
+            var sasl = listener.HasSasl ? SaslOptions.From(FindSetting, mechanism) : null;
+            return new ClientSecurity(new SecurityOptions { Tls = tls, Sasl = sasl });
         }
         catch (FormatException) when (configuration.Join.Count == 0)
         {
@@ -51,12 +52,21 @@ internal static class BrokerSecurity
     /// <returns>Null where brokers do not log in by PLAIN, or a setting for that is missing.</returns>
     public static BrokerLogin? PlainLoginOf(NodeConfiguration configuration)
     {
-        const string plain = "PLAIN";
-        return ListenerOf(configuration) is { HasSasl: true } listener && MechanismOf(configuration) == plain
-            && SaslOptions.OptionsOf(FindFor(configuration, listener, plain, "sasl.jaas.config") ?? "") is var login
-            && login.GetValueOrDefault("username") is { Length: > 0 } user && login.GetValueOrDefault("password") is { Length: > 0 } password
-            ? new BrokerLogin(listener.Name, user, password)
-            : null;
+        if (ListenerOf(configuration) is not { HasSasl: true } listener || MechanismOf(configuration) != PlainMechanism)
+        {
+            return null;
+        }
+
+        var jaasConfig = FindFor(configuration, listener, PlainMechanism, "sasl.jaas.config") ?? "";
+        var options = SaslOptions.OptionsOf(jaasConfig);
+        var user = options.GetValueOrDefault("username");
+        var password = options.GetValueOrDefault("password");
+        if (string.IsNullOrEmpty(user) || string.IsNullOrEmpty(password))
+        {
+            return null;
+        }
+
+        return new BrokerLogin(listener.Name, user, password);
     }
 
     private static string MechanismOf(NodeConfiguration configuration) => configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");
@@ -69,9 +79,12 @@ internal static class BrokerSecurity
     /// <summary>The listener of this node that other brokers use; null where it has none of that name.</summary>
     public static Listener? ListenerOf(NodeConfiguration configuration)
     {
-        var name = configuration.Kafka.Find("inter.broker.listener.name") is { Length: > 0 } given
-            ? given
-            : configuration.Kafka.GetString("security.inter.broker.protocol");
+        var name = configuration.Kafka.Find("inter.broker.listener.name");
+        if (string.IsNullOrEmpty(name))
+        {
+            name = configuration.Kafka.GetString("security.inter.broker.protocol");
+        }
+
         return configuration.Listeners.FirstOrDefault(listener => listener.Name == name);
     }
 }

@@ -10,7 +10,7 @@ using Milena.Wire;
 namespace Milena.Host;
 
 /// <summary>
-/// TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each side shows a certificate, and takes only one that it trusts.
+/// Mutual TLS between the nodes of a cluster, for the metadata quorum and for Akka.
 /// </summary>
 internal sealed class ClusterTls
 {
@@ -32,13 +32,11 @@ internal sealed class ClusterTls
             return null;
         }
 
-        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client certificates.
         var listener = BrokerSecurity.ListenerOf(configuration)?.Name;
-        string? Find(string name) => (listener is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, name)))
-            ?? configuration.Kafka.FindSet(name);
         try
         {
-            var stores = new CertificateStores(TlsOptions.From(Find), time, change => NodeLog.ClusterTls(log, change));
+            var options = TlsOptions.From(name => FindTlsSetting(configuration.Kafka, listener, name));
+            var stores = new CertificateStores(options, time, change => NodeLog.ClusterTls(log, change));
             if (stores.Current is not { Identity: not null, Trusted: not null })
             {
                 throw new FormatException(
@@ -62,37 +60,52 @@ internal sealed class ClusterTls
         _stores.Current.Identity!.TargetCertificate,
         suppressValidation: false,
         requireMutualAuthentication: true,
-        (certificate, sent, peer, _, _) =>
-        {
-            // Validate the chain here, because Akka's own validation uses only the system's trust store.
-            using var chain = new X509Chain { ChainPolicy = PeerCertificate.PolicyFor(_stores.Current.Trusted) };
-            chain.ChainPolicy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
-            var error = PeerCertificate.WhyRefused(
-                certificate,
-                chain,
-                certificate is not null && chain.Build(certificate) ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors,
-                _stores.Current.Trusted,
-                host: null);
-            if (error is not null)
-            {
-                NodeLog.ClusterTls(_log, $"the node at {peer} is refused: {error}");
-            }
-
-            return error is null;
-        });
+        (certificate, sentChain, peer, _, _) => ValidateAkkaPeer(certificate, sentChain, peer));
 
     /// <summary>For the quorum's connections, as <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
     public async ValueTask<Stream> SecureAsync(Stream plain, bool isServer, string host, CancellationToken cancellation)
     {
         try
         {
-            return isServer ? await AcceptAsync(plain, cancellation) : await ClientTls.OpenAsync(plain, host, _stores, cancellation);
+            if (isServer)
+            {
+                return await AcceptAsync(plain, cancellation);
+            }
+
+            return await ClientTls.OpenAsync(plain, host, _stores, cancellation);
         }
         catch (IOException e) when (!cancellation.IsCancellationRequested)
         {
             NodeLog.ClusterTls(_log, isServer ? e.Message : $"{host}: {e.Message}");
             throw;
         }
+    }
+
+    private static string? FindTlsSetting(StaticSettings kafka, string? listener, string name)
+    {
+        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client certificates.
+        if (listener is not null && kafka.FindSet(ListenerSettings.NameOf(listener, name)) is { } value)
+        {
+            return value;
+        }
+
+        return kafka.FindSet(name);
+    }
+
+    /// <summary>Builds the chain here, because Akka's own validation uses only the system's trust store.</summary>
+    private bool ValidateAkkaPeer(X509Certificate2? certificate, X509Chain? sentChain, string peer)
+    {
+        using var chain = new X509Chain { ChainPolicy = PeerCertificate.PolicyFor(_stores.Current.Trusted) };
+        chain.ChainPolicy.ExtraStore.AddRange(sentChain?.ChainPolicy.ExtraStore ?? []);
+        var isChainValid = certificate is not null && chain.Build(certificate);
+        var policyErrors = isChainValid ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors;
+        var error = PeerCertificate.WhyRefused(certificate, chain, policyErrors, _stores.Current.Trusted, host: null);
+        if (error is not null)
+        {
+            NodeLog.ClusterTls(_log, $"the node at {peer} is refused: {error}");
+        }
+
+        return error is null;
     }
 
     private async Task<Stream> AcceptAsync(Stream plain, CancellationToken cancellation)
@@ -112,8 +125,11 @@ internal sealed class ClusterTls
                     AllowRenegotiation = false,
                     CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (error = PeerCertificate.WhyRefused(
-                            certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null)) is null,
+                    {
+                        error = PeerCertificate.WhyRefused(
+                            certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null);
+                        return error is null;
+                    },
                 },
                 cancellation);
             return tls;

@@ -28,6 +28,8 @@ internal sealed class HttpLogins(
     /// <summary>The authentication scheme of in-process clients. Their tokens are known only inside this process.</summary>
     private const string OwnScheme = "Milena";
 
+    private const int TokenBytes = 32;
+
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
@@ -46,16 +48,13 @@ internal sealed class HttpLogins(
     public (string Name, string AuditName) Protocol { get; init; } = ("HTTP", "http");
 
     public IReadOnlyList<string> Challenges { get; } =
-        [
-            .. passwords is null ? [] : new[] { $"{Basic} realm=\"Milena\", charset=\"UTF-8\"" },
-            .. tokens is null ? [] : new[] { $"{Bearer} realm=\"Milena\"" }
-        ];
+        [.. ListChallenges(acceptsPasswords: passwords is not null, acceptsTokens: tokens is not null)];
 
     /// <summary>Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.</summary>
     /// <returns>The value of its header <c>Authorization</c>.</returns>
     public string Issue(Requester requester)
     {
-        var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(32));
+        var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(TokenBytes));
         _own[token] = requester;
         return $"{OwnScheme} {token}";
     }
@@ -65,41 +64,46 @@ internal sealed class HttpLogins(
 
     public async ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
     {
-        var (scheme, value) = authorization?.Split(' ', 2, StringSplitOptions.TrimEntries) is [var first, var rest] ? (first, rest) : ("", "");
-        if (scheme == OwnScheme && _own.TryGetValue(value, out var own))
+        var (scheme, value) = SplitAuthorization(authorization);
+        if (scheme == OwnScheme && _own.TryGetValue(value, out var requester))
         {
             // Services are not authorized again: they send only requests that their own clients are allowed to make.
-            return new HttpCaller(own.Principal, own.Host, own.Principal.Type == Principal.ServiceType ? AllowAllAuthorizer.Instance : authorizer);
+            var isService = requester.Principal.Type == Principal.ServiceType;
+            var callerAuthorizer = isService ? AllowAllAuthorizer.Instance : authorizer;
+            return new HttpCaller(requester.Principal, requester.Host, callerAuthorizer);
         }
 
-        if (authorization is null && certificate is null && Certificates is not null && passwords is null && tokens is null)
+        var acceptsOnlyCertificates = Certificates is not null && passwords is null && tokens is null;
+        if (authorization is null && certificate is null && acceptsOnlyCertificates)
         {
-            // As at a Kafka listener: clients may show a certificate and need not.
+            // As at a Kafka listener, a client certificate is optional.
             return new HttpCaller(Principal.Anonymous, host, authorizer);
         }
 
-        if (authorization is null && (certificate is null || Certificates is null))
+        var hasUsableCertificate = certificate is not null && Certificates is not null;
+        if (authorization is null && !hasUsableCertificate)
         {
             // No credentials: the client gets a challenge. Browsers send their first request this way.
             return null;
         }
 
-        var (principal, wrong) = authorization is null ? Validate(certificate!)
-            : passwords is not null && scheme.Equals(Basic, StringComparison.OrdinalIgnoreCase) ? await ValidateAsync(passwords, value, cancellation)
-            : tokens is not null && scheme.Equals(Bearer, StringComparison.OrdinalIgnoreCase) ? await ValidateAsync(tokens, value, cancellation)
-            : (null, "it does not authenticate by a scheme of milena.http.authentication");
-        if (principal is not null)
+        (Principal? Principal, string? Error) login;
+        if (authorization is null)
+        {
+            login = Validate(certificate!);
+        }
+        else
+        {
+            login = await AuthenticateHeaderAsync(scheme, value, cancellation);
+        }
+
+        if (login.Principal is { } principal)
         {
             return new HttpCaller(principal, host, authorizer);
         }
 
-        await RejectAsync(
-            host,
-            authorization is null
-                ? ByCertificate
-                : Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown",
-            wrong!,
-            cancellation);
+        var mechanism = authorization is null ? ByCertificate : GetMechanismName(scheme);
+        await RejectAsync(host, mechanism, login.Error!, cancellation);
         return null;
     }
 
@@ -117,22 +121,82 @@ internal sealed class HttpLogins(
         LogFailure(host, reason);
     }
 
-    private (Principal? Principal, string? Wrong) Validate(X509Certificate2 certificate) => Certificates!(certificate) is { } user
-        ? (user, null)
-        : (null, $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
-
-    private static async ValueTask<(Principal? Principal, string? Wrong)> ValidateAsync(
-        IPasswords passwords, string value, CancellationToken cancellation) =>
-        !TryRead(value, out var user, out var password)
-            ? (null, "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64")
-        : await passwords.VerifyAsync(user, password, cancellation) ? (Principal.User(user), null)
-        : (null, "wrong password or unknown user");
-
-    private static async ValueTask<(Principal? Principal, string? Wrong)> ValidateAsync(ITokens tokens, string value, CancellationToken cancellation)
+    private static IEnumerable<string> ListChallenges(bool acceptsPasswords, bool acceptsTokens)
     {
-        var result = value.Length > LoginLimits.MessageBytes
-            ? TokenValidation.Reject("the token is too long")
-            : await tokens.ValidateAsync(value, cancellation);
+        if (acceptsPasswords)
+        {
+            yield return $"{Basic} realm=\"Milena\", charset=\"UTF-8\"";
+        }
+
+        if (acceptsTokens)
+        {
+            yield return $"{Bearer} realm=\"Milena\"";
+        }
+    }
+
+    private static (string Scheme, string Value) SplitAuthorization(string? authorization)
+    {
+        if (authorization?.Split(' ', 2, StringSplitOptions.TrimEntries) is [var scheme, var value])
+        {
+            return (scheme, value);
+        }
+
+        return ("", "");
+    }
+
+    private static string GetMechanismName(string scheme) =>
+        Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown";
+
+    private (Principal? Principal, string? Error) Validate(X509Certificate2 certificate)
+    {
+        if (Certificates!(certificate) is not { } user)
+        {
+            return (null, $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
+        }
+
+        return (user, null);
+    }
+
+    private async ValueTask<(Principal? Principal, string? Error)> AuthenticateHeaderAsync(
+        string scheme, string value, CancellationToken cancellation)
+    {
+        if (passwords is not null && scheme.Equals(Basic, StringComparison.OrdinalIgnoreCase))
+        {
+            return await ValidateAsync(passwords, value, cancellation);
+        }
+
+        if (tokens is not null && scheme.Equals(Bearer, StringComparison.OrdinalIgnoreCase))
+        {
+            return await ValidateAsync(tokens, value, cancellation);
+        }
+
+        return (null, "it does not authenticate by a scheme of milena.http.authentication");
+    }
+
+    private static async ValueTask<(Principal? Principal, string? Error)> ValidateAsync(
+        IPasswords passwords, string value, CancellationToken cancellation)
+    {
+        if (!TryRead(value, out var user, out var password))
+        {
+            return (null, "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64");
+        }
+
+        if (!await passwords.VerifyAsync(user, password, cancellation))
+        {
+            return (null, "wrong password or unknown user");
+        }
+
+        return (Principal.User(user), null);
+    }
+
+    private static async ValueTask<(Principal? Principal, string? Error)> ValidateAsync(ITokens tokens, string value, CancellationToken cancellation)
+    {
+        if (value.Length > LoginLimits.MessageBytes)
+        {
+            return (null, "the token is too long");
+        }
+
+        var result = await tokens.ValidateAsync(value, cancellation);
         return (result.Principal, result.Wrong);
     }
 
@@ -149,10 +213,15 @@ internal sealed class HttpLogins(
         try
         {
             // A password may have colons.
-            (user, password) = Strict.GetString(bytes, 0, length).Split(':', 2) is [{ Length: > 0 } name, { Length: > 0 } secret]
-                ? (name, secret)
-                : (null, null);
-            return user is not null && password is not null;
+            var parts = Strict.GetString(bytes, 0, length).Split(':', 2);
+            if (parts is not [{ Length: > 0 } name, { Length: > 0 } secret])
+            {
+                return false;
+            }
+
+            user = name;
+            password = secret;
+            return true;
         }
         catch (DecoderFallbackException)
         {

@@ -3,10 +3,11 @@ using Milena.Security;
 
 namespace Milena.Host;
 
-/// <summary>Adds the rights that mirrors need in this cluster to those of the access rules.</summary>
+/// <summary>Grants the mirror service the permissions that it needs in this cluster, in addition to the ACLs.</summary>
 /// <remarks>
-/// Any principal with ClusterAction can log in as a service. So this one has no rights without a mirror, and may change access rules, users and
-/// quotas only while a mirror copies them, or connectors, which take the same right.
+/// Any principal with ClusterAction can log in as a service. So the service has no permissions without a mirror. It
+/// may change ACLs, users and quotas only while a mirror copies them, or copies connectors, which need the same
+/// permission.
 /// </remarks>
 public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {
@@ -20,14 +21,31 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         IsNeeded(principal, operation, new Resource(type, "")) || rules.IsAllowedOnAny(principal, host, operation, type);
 
-    private bool IsNeeded(Principal principal, Operation operation, Resource resource) =>
-        principal == Supervisor && metadata.Current.Mirrors is { IsEmpty: false } mirrors
-        && (operation is Operation.Describe or Operation.DescribeConfigs || resource.Type switch
+    private bool IsNeeded(Principal principal, Operation operation, Resource resource)
+    {
+        if (principal != Supervisor || metadata.Current.Mirrors is not { IsEmpty: false } mirrors)
+        {
+            return false;
+        }
+
+        if (operation is Operation.Describe or Operation.DescribeConfigs)
+        {
+            return true;
+        }
+
+        return resource.Type switch
         {
             ResourceType.Topic => resource.Name != auditTopic,
             ResourceType.Group => true,
-            ResourceType.Cluster => operation is Operation.Alter or Operation.AlterConfigs && mirrors.ByName.Values.Any(mirror =>
-                mirror.Settings.CopiesAccess || (operation == Operation.Alter && mirror.Settings.ConnectUrl is not null)),
+            ResourceType.Cluster => IsNeededOnCluster(mirrors.ByName.Values, operation),
             _ => false,
-        });
+        };
+    }
+
+    private static bool IsNeededOnCluster(IEnumerable<MirrorImage> mirrors, Operation operation) => operation switch
+    {
+        Operation.Alter => mirrors.Any(mirror => mirror.Settings.CopiesAccess || mirror.Settings.ConnectUrl is not null),
+        Operation.AlterConfigs => mirrors.Any(mirror => mirror.Settings.CopiesAccess),
+        _ => false,
+    };
 }

@@ -34,13 +34,14 @@ internal static class NodeAuthorizer
         }
 
         var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));
-        if (superUsers.FirstOrDefault(user => !user.Contains(':')) is { } vague)
+        if (superUsers.FirstOrDefault(user => !user.Contains(':')) is { } untypedUser)
         {
-            throw new StartupException($"'{vague}' in super.users has no type: write User:{vague}, with ; between several.");
+            throw new StartupException($"'{untypedUser}' in super.users has no type: write User:{untypedUser}, with ; between several.");
         }
 
-        var rules = new AccessPolicy(superUsers, settings.GetBool(AccessPolicy.AllowWithoutRuleSetting), auditTopic) { Directory = directory }
-            .AuthorizerOf(() => metadata.Current.Access.Rules);
+        var allowsWithoutAcl = settings.GetBool(AccessPolicy.AllowWithoutRuleSetting);
+        var policy = new AccessPolicy(superUsers, allowsWithoutAcl, auditTopic) { Directory = directory };
+        var rules = policy.AuthorizerOf(() => metadata.Current.Access.Rules);
         return new MirrorAuthorizer(new SchedulerAuthorizer(rules, metadata, auditTopic), metadata, auditTopic);
     }
 }

@@ -7,7 +7,7 @@ using Milena.Network;
 namespace Milena.Host;
 
 /// <summary>
-/// Addresses at which other machines get in without a login: each is named in the log at every start, or refused
+/// Finds the addresses that other machines can use without authentication. Each is logged at every start, or refused
 /// (<c>milena.allow-open-listeners</c>).
 /// </summary>
 internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log)
@@ -15,6 +15,15 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     /// <summary>Checks all addresses except the Kafka listeners, which <see cref="ListenerSecurity"/> checks.</summary>
     /// <exception cref="StartupException">An address is open although that is forbidden.</exception>
     public void CheckOthers()
+    {
+        CheckClusterAddresses();
+        CheckMetricsAddress();
+        var certificates = NodeHttp.CertificatesOf(configuration);
+        CheckForwardedPermissions(certificates);
+        CheckServicePorts(certificates);
+    }
+
+    private void CheckClusterAddresses()
     {
         var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };
         if (hasPlainCluster && IsReachable(configuration.ClusterListen))
@@ -31,47 +40,76 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
                 $"the metadata quorum at {quorum} gives every client the cluster's metadata, with the credentials of its users",
                 $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
         }
+    }
 
+    private void CheckMetricsAddress()
+    {
         if (configuration.MetricsListen is { } metrics && IsReachable(metrics))
         {
             Warn(
                 $"every client at {metrics} (metrics) can drain this node, and reads the names of all topics and groups",
                 "let it listen on 127.0.0.1, behind a proxy that lets in GET /metrics and GET /health alone");
         }
+    }
 
-        var certificates = NodeHttp.CertificatesOf(configuration);
+    /// <summary>Checks whether clients of the services would act with this node's permissions at other brokers.</summary>
+    private void CheckForwardedPermissions(ClientCertificates certificates)
+    {
         var hasLogins = configuration.Http.Authentication.Count > 0 || certificates != ClientCertificates.None;
-        var handOn = configuration.OpenPorts.Select(open => open.Port)
+        var forwardingServices = configuration.OpenPorts
+            .Select(open => open.Port)
             .Where(port => hasLogins ? port.Rights == PortRights.User : port.Rights != PortRights.None)
             .Select(port => port.Name)
             .ToList();
-        // A service can identify itself to other brokers only over a password login (ClientSecurity.As).
-        if (handOn.Count > 0 && configuration.Join.Count > 0 && configuration.Kafka.GetString("authorizer.class.name").Trim().Length > 0
-            && (BrokerSecurity.ListenerOf(configuration) is not { HasSasl: true }
-                || configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") == "OAUTHBEARER"))
+        if (forwardingServices.Count == 0 || configuration.Join.Count == 0)
         {
-            if (hasLogins)
-            {
-                throw new StartupException(
-                    $"Users that authenticate over HTTP ({string.Join(", ", handOn)}) would have the permissions of this node at the other brokers. "
-                        + "Let brokers authenticate to each other by SCRAM or PLAIN, or switch these services off with --roles.");
-            }
-
-            Warn(
-                $"clients over HTTP ({string.Join(", ", handOn)}) have the permissions of this node at the other brokers, whatever the ACLs say",
-                "let brokers authenticate to each other by SCRAM, or switch these services off with --roles");
+            return;
         }
 
-        var reachable = configuration.OpenPorts.Where(open => IsReachable(open.Address)).ToLookup(open => open.Port.IsHttp);
-        var http = reachable[true].Select(open => $"{open.Address} ({open.Port.Name})").ToList();
-        var isOpen = configuration.Http.Authentication.Count == 0 && certificates != ClientCertificates.Required;
+        var hasAuthorizer = configuration.Kafka.GetString("authorizer.class.name").Trim().Length > 0;
+        if (!hasAuthorizer || CanForwardIdentity())
+        {
+            return;
+        }
+
+        var names = string.Join(", ", forwardingServices);
+        if (hasLogins)
+        {
+            throw new StartupException(
+                $"Users that authenticate over HTTP ({names}) would have the permissions of this node at the other brokers. "
+                    + "Let brokers authenticate to each other by SCRAM or PLAIN, or switch these services off with --roles.");
+        }
+
+        Warn(
+            $"clients over HTTP ({names}) have the permissions of this node at the other brokers, whatever the ACLs say",
+            "let brokers authenticate to each other by SCRAM, or switch these services off with --roles");
+    }
+
+    /// <summary>A service can identify itself to other brokers only over a password login (ClientSecurity.As).</summary>
+    private bool CanForwardIdentity() =>
+        BrokerSecurity.ListenerOf(configuration) is { HasSasl: true }
+        && configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") != "OAUTHBEARER";
+
+    private void CheckServicePorts(ClientCertificates certificates)
+    {
+        var reachable = configuration.OpenPorts.Where(open => IsReachable(open.Address)).ToList();
+        var requiresLogin = configuration.Http.Authentication.Count > 0 || certificates == ClientCertificates.Required;
+        if (requiresLogin)
+        {
+            return;
+        }
+
         var remedy = $"set {NodeKeys.HttpAuthentication}=basic, or let it listen on 127.0.0.1";
-        if (http.Count > 0 && isOpen)
+        var httpAddresses = reachable
+            .Where(open => open.Port.IsHttp)
+            .Select(open => $"{open.Address} ({open.Port.Name})")
+            .ToList();
+        if (httpAddresses.Count > 0)
         {
-            Warn($"HTTP lets in every client at {string.Join(", ", http)}", remedy);
+            Warn($"HTTP lets in every client at {string.Join(", ", httpAddresses)}", remedy);
         }
 
-        foreach (var (port, address) in isOpen ? reachable[false] : [])
+        foreach (var (port, address) in reachable.Where(open => !open.Port.IsHttp))
         {
             Warn($"the {port.Noun} at {address} lets in every client", remedy);
         }
@@ -90,13 +128,13 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 
     private static bool IsReachable(HostPort address) => !IPAddress.IsLoopback(address.ToEndPoint().Address);
 
-    private void Warn(string what, string remedy)
+    private void Warn(string exposure, string remedy)
     {
         if (!configuration.AllowOpenListeners)
         {
-            throw new StartupException($"Without authentication, {what}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
+            throw new StartupException($"Without authentication, {exposure}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
         }
 
-        NodeLog.OpenToEverybody(log, what, remedy);
+        NodeLog.OpenToEverybody(log, exposure, remedy);
     }
 }

@@ -5,7 +5,10 @@ using Milena.Security;
 
 namespace Milena.Host;
 
-/// <summary>Lets the scheduler use schedule topics and write their targets, and lets others write a schedule topic only with its target.</summary>
+/// <summary>
+/// Lets the scheduler use schedule topics and write their targets. Other principals may write a schedule topic only if
+/// they may also write its target.
+/// </summary>
 /// <remarks>
 /// The second rule is here and not in the produce handler, so that it also binds the users for whom a service such as SQL writes. Any principal
 /// with ClusterAction can log in as a service, so the scheduler has no rights while there is no schedule topic.
@@ -18,28 +21,50 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
 
     private readonly ScheduleTopics _topics = new();
 
-    public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
-        (principal == Scheduler && IsNeeded(operation, resource))
-        || (rules.IsAllowed(principal, host, operation, resource)
-            && (TargetOf(operation, resource) is not { } target || rules.IsAllowed(principal, host, operation, Resource.Topic(target))));
+    public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)
+    {
+        if (principal == Scheduler && IsNeeded(operation, resource))
+        {
+            return true;
+        }
+
+        if (!rules.IsAllowed(principal, host, operation, resource))
+        {
+            return false;
+        }
+
+        var target = TargetOf(operation, resource);
+        return target is null || rules.IsAllowed(principal, host, operation, Resource.Topic(target));
+    }
 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         rules.IsAllowedOnAny(principal, host, operation, type);
 
     /// <returns>Null unless this is a write to a schedule topic.</returns>
-    private string? TargetOf(Operation operation, Resource resource) => operation == Operation.Write && resource.Type == ResourceType.Topic
-        ? _topics.TargetsIn(metadata.Current).GetValueOrDefault(resource.Name)
-        : null;
+    private string? TargetOf(Operation operation, Resource resource)
+    {
+        if (operation != Operation.Write || resource.Type != ResourceType.Topic)
+        {
+            return null;
+        }
+
+        return _topics.TargetsIn(metadata.Current).GetValueOrDefault(resource.Name);
+    }
 
     private bool IsNeeded(Operation operation, Resource resource)
     {
         var targets = _topics.TargetsIn(metadata.Current);
-        var writes = operation is Operation.Write or Operation.Describe;
-        return targets.Count > 0 && resource.Type switch
+        if (targets.Count == 0)
         {
-            ResourceType.Topic when targets.ContainsKey(resource.Name) => writes || operation == Operation.Read,
-            ResourceType.Topic => writes && resource.Name != auditTopic && targets.Values.Contains(resource.Name),
-            ResourceType.TransactionalId => writes && resource.Name.StartsWith(Schedules.TransactionalIdPrefix, StringComparison.Ordinal),
+            return false;
+        }
+
+        var isForProducing = operation is Operation.Write or Operation.Describe;
+        return resource.Type switch
+        {
+            ResourceType.Topic when targets.ContainsKey(resource.Name) => isForProducing || operation == Operation.Read,
+            ResourceType.Topic => isForProducing && resource.Name != auditTopic && targets.Values.Contains(resource.Name),
+            ResourceType.TransactionalId => isForProducing && resource.Name.StartsWith(Schedules.TransactionalIdPrefix, StringComparison.Ordinal),
             _ => false,
         };
     }

@@ -83,39 +83,32 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         await using var client = connect();
         // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
         var producer = client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
-        var isThere = false;
-        var pause = MinBackoff;
+        var topicExists = false;
+        var backoff = MinBackoff;
         try
         {
             while (_unwritten.Count > 0 || await trail.Waiting.WaitToReadAsync(_killed.Token))
             {
                 try
                 {
-                    if (!isThere)
+                    if (!topicExists)
                     {
                         await CreateTopicAsync(client);
-                        isThere = true;
+                        topicExists = true;
                     }
 
                     await WriteWaitingAsync(producer);
-                    pause = MinBackoff;
+                    backoff = MinBackoff;
                     ReportDropped(_failure ?? "They come faster than they can be written.", isUrgent: _failure is not null);
                     _failure = null;
                 }
                 catch (ClientException e)
                 {
                     // The topic may have been deleted.
-                    isThere = false;
-                    if (_failure is null && IsDue(_waitingReportedAt))
-                    {
-                        _waitingReportedAt = time.GetTimestamp();
-                        NodeLog.AuditWaits(log, trail.Topic, e.Message);
-                    }
-
-                    _failure = $"The topic {trail.Topic} could not be written: {e.Message}";
-                    ReportDropped(_failure, isUrgent: false);
-                    await PauseAsync(pause);
-                    pause = pause * 2 < MaxBackoff ? pause * 2 : MaxBackoff;
+                    topicExists = false;
+                    RecordWriteFailure(e);
+                    await PauseAsync(backoff);
+                    backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
                 }
             }
         }
@@ -131,13 +124,26 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         }
     }
 
+    private void RecordWriteFailure(ClientException error)
+    {
+        if (_failure is null && IsDue(_waitingReportedAt))
+        {
+            _waitingReportedAt = time.GetTimestamp();
+            NodeLog.AuditWaits(log, trail.Topic, error.Message);
+        }
+
+        _failure = $"The topic {trail.Topic} could not be written: {error.Message}";
+        ReportDropped(_failure, isUrgent: false);
+    }
+
     /// <exception cref="ClientException">Some events were not written. Those that may be written later are kept, in their order.</exception>
     private async Task WriteWaitingAsync(Producer producer)
     {
-        while (_unwritten.Count < MaxConcurrency && trail.Waiting.TryRead(out var happened))
+        while (_unwritten.Count < MaxConcurrency && trail.Waiting.TryRead(out var auditEvent))
         {
             var dropped = trail.Dropped;
-            _unwritten.Add(new Unwritten(_events.Write(happened, dropped - _droppedInEvents), dropped - _droppedInEvents));
+            var newlyDropped = dropped - _droppedInEvents;
+            _unwritten.Add(new Unwritten(_events.Write(auditEvent, newlyDropped), newlyDropped));
             _droppedInEvents = dropped;
         }
 
@@ -168,13 +174,13 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
 
     private async Task CreateTopicAsync(MilenaClient client)
     {
-        var there = await client.Admin.DescribeTopicsAsync([trail.Topic], cancellation: _killed.Token);
-        if (there.Errors.Count == 0)
+        var description = await client.Admin.DescribeTopicsAsync([trail.Topic], cancellation: _killed.Token);
+        if (description.Errors.Count == 0)
         {
             return;
         }
 
-        var brokers = await client.Admin.DescribeClusterAsync(cancellation: _killed.Token);
+        var cluster = await client.Admin.DescribeClusterAsync(cancellation: _killed.Token);
         try
         {
             var settings = new Dictionary<string, string>
@@ -182,7 +188,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
                 ["cleanup.policy"] = "delete",
                 ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}"
             };
-            await client.Admin.CreateTopicAsync(trail.Topic, 1, Math.Min(MaxReplicas, brokers.Brokers.Count), settings, _killed.Token);
+            await client.Admin.CreateTopicAsync(trail.Topic, 1, Math.Min(MaxReplicas, cluster.Brokers.Count), settings, _killed.Token);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
@@ -212,7 +218,12 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     private void ReportDropped(string reason, bool isUrgent)
     {
         var dropped = trail.Dropped;
-        if (dropped > _droppedInLog && (isUrgent || IsDue(_droppedReportedAt)))
+        if (dropped <= _droppedInLog)
+        {
+            return;
+        }
+
+        if (isUrgent || IsDue(_droppedReportedAt))
         {
             NodeLog.AuditDropped(log, dropped - _droppedInLog, reason);
             _droppedReportedAt = time.GetTimestamp();

@@ -27,8 +27,8 @@ internal sealed partial class FullDirectoriesService(
 
     public Task StartAsync(CancellationToken stopping)
     {
-        var full = directories.Failures.Where(failure => Shortages.Classify(failure.Value) == Shortage.Space);
-        foreach (var (path, _) in full)
+        var fullDirectories = directories.Failures.Where(failure => Shortages.Classify(failure.Value) == Shortage.Space);
+        foreach (var (path, _) in fullDirectories)
         {
             var loop = SupervisedLoop.Restarts((error, _) => SpaceUnknown(log, path, error.Message));
             _watches.Add(loop.RunAsync(() => RestartWhenFreedAsync(path), _stopping.Token));

@@ -26,8 +26,8 @@ internal sealed class GroupCoordinatorsService(
     /// <summary>The actors end with their system.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        var groups = system.ActorOf(CoordinatorManager.Props(Kind(), replicas.Directory, coordinators), "group-coordinators");
-        metadata.Observe(change => ForgetOffsets(groups, change.DeletedTopics));
+        var manager = system.ActorOf(CoordinatorManager.Props(Kind(), replicas.Directory, coordinators), "group-coordinators");
+        metadata.Observe(change => ForgetOffsets(manager, change.DeletedTopics));
         return Task.CompletedTask;
     }
 
@@ -46,13 +46,14 @@ internal sealed class GroupCoordinatorsService(
         };
     }
 
-    private static void ForgetOffsets(IActorRef groups, IReadOnlyCollection<TopicImage> deleted)
+    private static void ForgetOffsets(IActorRef manager, IReadOnlyCollection<TopicImage> deleted)
     {
         if (deleted.Count > 0)
         {
             var topics = deleted.Select(topic => new DeletedTopic(topic.Name, topic.Id)).ToList();
-            groups.Tell(new CoordinatorManager.TopicsDeleted((coordinator, now, effects) =>
-                ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects)), ActorRefs.NoSender);
+            var message = new CoordinatorManager.TopicsDeleted(
+                (coordinator, now, effects) => ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects));
+            manager.Tell(message, ActorRefs.NoSender);
         }
     }
 }

@@ -12,18 +12,18 @@ namespace Milena.Host.Services;
 /// <param name="listen">Null where the API is switched off.</param>
 internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen, ILogger logger)
 {
-    /// <summary>Looks whether a configured address is free.</summary>
-    /// <exception cref="StartupException">It is not.</exception>
+    /// <summary>Checks that an explicitly configured address is free.</summary>
+    /// <exception cref="StartupException">The address cannot be bound.</exception>
     public void Check()
     {
-        if (listen is not { IsDefault: false, Address: var address })
+        if (listen is null || listen.IsDefault)
         {
             return;
         }
 
         try
         {
-            ListeningSockets.Bind(address.ToEndPoint()).Dispose();
+            ListeningSockets.Bind(listen.Address.ToEndPoint()).Dispose();
         }
         catch (SocketException e)
         {
@@ -61,11 +61,16 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         }
     }
 
-    private static bool IsTakenOnAllAddresses(int number) => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
-        .Any(other => other.Port == number && (other.Address.Equals(IPAddress.Any) || other.Address.Equals(IPAddress.IPv6Any)));
+    private static bool IsTakenOnAllAddresses(int portNumber)
+    {
+        var listeners = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
+        return listeners.Any(listener => listener.Port == portNumber && IsWildcard(listener.Address));
+    }
 
-    private StartupException Taken(Exception e) =>
-        new($"Cannot listen on {listen!.Address} for the {port.Noun}: {e.Message.TrimEnd('.')}. "
+    private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    private StartupException Taken(Exception cause) =>
+        new($"Cannot listen on {listen!.Address} for the {port.Noun}: {cause.Message.TrimEnd('.')}. "
             + $"Choose another address with {port.Option}, or '{port.Option} {ServiceAddress.None}'.");
 
     [LoggerMessage(
