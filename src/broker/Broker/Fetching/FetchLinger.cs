@@ -24,7 +24,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// </summary>
     private const int MaxSkippedPauses = 128;
 
-    /// <summary>The largest power of two that fits an <see cref="int"/>.</summary>
+    /// <summary>The exponent of the largest power of two that fits an <see cref="int"/>.</summary>
     private const int MaxBackoffExponent = 30;
 
     private long _lastResponse = time.GetTimestamp();
