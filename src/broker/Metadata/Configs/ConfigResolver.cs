@@ -135,10 +135,26 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
             return winner.Value;
         }
 
-        var factor = winner.Name.EndsWith(".hours", StringComparison.Ordinal) ? 3_600_000L
-            : winner.Name.EndsWith(".minutes", StringComparison.Ordinal) ? 60_000L
-            : 1L;
+        var millisecondsPerUnit = MillisecondsPerUnitOf(winner.Name);
         var number = long.Parse(winner.Value, CultureInfo.InvariantCulture);
-        return (number < 0 ? number : number > long.MaxValue / factor ? long.MaxValue : number * factor).ToString(CultureInfo.InvariantCulture);
+        if (number < 0)
+        {
+            // A negative time means "unlimited" in every unit.
+            return number.ToString(CultureInfo.InvariantCulture);
+        }
+
+        var overflows = number > long.MaxValue / millisecondsPerUnit;
+        var milliseconds = overflows ? long.MaxValue : number * millisecondsPerUnit;
+        return milliseconds.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private static long MillisecondsPerUnitOf(string setting)
+    {
+        if (setting.EndsWith(".hours", StringComparison.Ordinal))
+        {
+            return TimeSpan.MillisecondsPerHour;
+        }
+
+        return setting.EndsWith(".minutes", StringComparison.Ordinal) ? TimeSpan.MillisecondsPerMinute : 1;
     }
 }

@@ -11,8 +11,13 @@ public static class KeyIndexFeature
     public const string Name = "milena.key-index";
 
     /// <returns>Null if a topic may get these settings.</returns>
-    internal static string? Check(MetadataImage image, IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after) =>
-        KeyIndexRules.IsOn(after) && !KeyIndexRules.IsOn(before) && image.FindBrokerWithout(Name) is { } earlier
-            ? $"{KeyIndexes.Setting} cannot be set while broker {earlier.Id} runs an earlier version."
-            : null;
+    internal static string? Check(MetadataImage image, IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after)
+    {
+        if (KeyIndexRules.IsOn(after) && !KeyIndexRules.IsOn(before) && image.FindBrokerWithout(Name) is { } earlier)
+        {
+            return $"{KeyIndexes.Setting} cannot be set while broker {earlier.Id} runs an earlier version.";
+        }
+
+        return null;
+    }
 }

@@ -35,10 +35,14 @@ public sealed class MetricsSubscription
         IntervalMs = int.Parse(ValueOf("interval.ms"), CultureInfo.InvariantCulture);
         foreach (var member in SettingDefinition.SplitList(ValueOf("match")))
         {
-            _match.Add(member.Split('=', 2, StringSplitOptions.TrimEntries) is [var name, { Length: > 0 } pattern]
-                && Selectors.TryGetValue(name, out var selector)
-                ? (selector, new RegularExpression(pattern, RegexDialect.Java, isWhole: true))
-                : throw new FormatException($"'{member}' is not SELECTOR=PATTERN with one of the selectors {string.Join(", ", Selectors.Keys)}."));
+            var parts = member.Split('=', 2, StringSplitOptions.TrimEntries);
+            if (parts is not [var name, { Length: > 0 } pattern] || !Selectors.TryGetValue(name, out var selector))
+            {
+                throw new FormatException(
+                    $"'{member}' is not SELECTOR=PATTERN with one of the selectors {string.Join(", ", Selectors.Keys)}.");
+            }
+
+            _match.Add((selector, new RegularExpression(pattern, RegexDialect.Java, isWhole: true)));
         }
 
         string ValueOf(string name) => settings.GetValueOrDefault(name) ?? SettingTable.ClientMetrics.Find(name)!.Default!;

@@ -22,9 +22,11 @@ public sealed class ScheduleTopics
     {
         if (_snapshot is not { } snapshot || !ReferenceEquals(snapshot.Configs, image.Configs))
         {
-            _snapshot = snapshot = new Snapshot(image.Configs, image.Configs
+            var targets = image.Configs
                 .Where(config => config.Key.Type == ConfigResourceType.Topic && config.Value.ContainsKey(Schedules.TargetSetting))
-                .ToFrozenDictionary(config => config.Key.Name, config => config.Value[Schedules.TargetSetting]));
+                .ToFrozenDictionary(config => config.Key.Name, config => config.Value[Schedules.TargetSetting]);
+            snapshot = new Snapshot(image.Configs, targets);
+            _snapshot = snapshot;
         }
 
         return snapshot.Targets;
@@ -33,12 +35,25 @@ public sealed class ScheduleTopics
     public static bool IsPaused(MetadataImage image, string topic) => IsTrue(image, topic, Schedules.PausedSetting);
 
     /// <returns>Why a topic takes no delivered record now; null if it does.</returns>
-    public static string? FindTargetProblem(MetadataImage image, string target) =>
-        image.FindTopic(target) is not { } topic ? $"The target topic {target} does not exist."
-        : image.Mirrors.Find(topic.Id) is { IsReadOnly: true } ? $"The target topic {target} is the read-only copy of a mirror."
-        : IsTrue(image, target, KeyIndexes.ConditionalOnlySetting) ? $"The target topic {target} takes only conditional appends."
-        : IsScheduleTopic(image, target) ? $"The target topic {target} is itself a schedule topic."
-        : null;
+    public static string? FindTargetProblem(MetadataImage image, string target)
+    {
+        if (image.FindTopic(target) is not { } topic)
+        {
+            return $"The target topic {target} does not exist.";
+        }
+
+        if (image.Mirrors.Find(topic.Id) is { IsReadOnly: true })
+        {
+            return $"The target topic {target} is the read-only copy of a mirror.";
+        }
+
+        if (IsTrue(image, target, KeyIndexes.ConditionalOnlySetting))
+        {
+            return $"The target topic {target} takes only conditional appends.";
+        }
+
+        return IsScheduleTopic(image, target) ? $"The target topic {target} is itself a schedule topic." : null;
+    }
 
     /// <summary>Checks a new topic's place among the others. Its target may be created later, so that tools can create topics in any order.</summary>
     /// <param name="serviceTopics">The topics in which the cluster's services keep their state.</param>
@@ -61,9 +76,12 @@ public sealed class ScheduleTopics
             return "The target of a schedule topic cannot itself be a schedule topic.";
         }
 
-        return image.FindBrokerWithout(Feature) is { } earlier
-            ? $"{Schedules.TargetSetting} cannot be set while broker {earlier.Id} runs an earlier version."
-            : null;
+        if (image.FindBrokerWithout(Feature) is { } earlier)
+        {
+            return $"{Schedules.TargetSetting} cannot be set while broker {earlier.Id} runs an earlier version.";
+        }
+
+        return null;
     }
 
     internal static bool IsScheduleTopic(MetadataImage image, string topic) =>

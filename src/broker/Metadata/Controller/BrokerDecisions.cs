@@ -191,16 +191,24 @@ public static class BrokerHeartbeatDecision
             return new Decision(CancelShutdown(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = false });
         }
 
-        return broker.Fenced && caughtUp && context.IsReachable?.Invoke(broker) != false
-            ? new Decision(Unfence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false })
-            : Decision.Reject(new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
+        if (broker.Fenced && caughtUp && context.IsReachable?.Invoke(broker) != false)
+        {
+            return new Decision(Unfence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false });
+        }
+
+        return Decision.Reject(new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
     /// <param name="cordoned">Null if the heartbeat does not report cordoned directories.</param>
-    private static IEnumerable<IMessage> Cordon(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned) =>
-        cordoned is null || !Features.CordonsDirectories(image) || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned)
-            ? []
-            : [new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, CordonedLogDirs = cordoned }];
+    private static IEnumerable<IMessage> Cordon(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned)
+    {
+        if (cordoned is null || !Features.CordonsDirectories(image) || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned))
+        {
+            return [];
+        }
+
+        return [new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, CordonedLogDirs = cordoned }];
+    }
 
     /// <summary>Handles only the offline directories. The broker repeats the rest of its heartbeat when it sees the result.</summary>
     private static Decision DirectoriesFailed(
@@ -222,13 +230,19 @@ public static class BrokerHeartbeatDecision
             new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
-    private static List<IMessage> Fence(MetadataImage image, BrokerRegistration broker, ControllerContext context) => broker.Fenced
-        ? []
-        :
+    private static List<IMessage> Fence(MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    {
+        if (broker.Fenced)
+        {
+            return [];
+        }
+
+        return
         [
             new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = 1 },
             .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
+    }
 
     private static List<IMessage> Unfence(MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
@@ -253,32 +267,44 @@ public static class BrokerHeartbeatDecision
 
     /// <summary>Hands leaderships over before the broker stops, so that clients need not wait until its absence is detected.</summary>
     private static List<IMessage> BeginShutdown(
-        MetadataImage image, BrokerRegistration broker, ControllerContext context) => broker.InControlledShutdown
-        ? []
-        :
+        MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    {
+        if (broker.InControlledShutdown)
+        {
+            return [];
+        }
+
+        return
         [
             new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, InControlledShutdown = 1 },
             .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
+    }
 }
 
 /// <summary>Forgets a broker for good; its replicas stay assigned to it until they are moved.</summary>
 public static class UnregisterBrokerDecision
 {
-    public static Decision Decide(MetadataImage image, UnregisterBrokerRequest request, ControllerContext context) =>
-        image.Brokers.TryGetValue(request.BrokerId, out var broker)
-            ? new Decision(
-                [
-                    .. context.Changes(image, id => id != broker.Id).BrokerLostRecords(broker.Id),
-                    new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch },
-                    .. BalancerSettings.IsLeaving(image, broker.Id) ? [ClearDecommission(broker.Id)] : Array.Empty<IMessage>(),
-                ],
-                new UnregisterBrokerResponse())
-            : Decision.Reject(new UnregisterBrokerResponse
+    public static Decision Decide(MetadataImage image, UnregisterBrokerRequest request, ControllerContext context)
+    {
+        if (!image.Brokers.TryGetValue(request.BrokerId, out var broker))
+        {
+            return Decision.Reject(new UnregisterBrokerResponse
             {
                 ErrorCode = ErrorCode.BrokerIdNotRegistered,
                 ErrorMessage = $"No broker with id {request.BrokerId} is registered.",
             });
+        }
+
+        var records = context.Changes(image, id => id != broker.Id).BrokerLostRecords(broker.Id).ToList();
+        records.Add(new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch });
+        if (BalancerSettings.IsLeaving(image, broker.Id))
+        {
+            records.Add(ClearDecommission(broker.Id));
+        }
+
+        return new Decision(records, new UnregisterBrokerResponse());
+    }
 
     /// <summary>Clears the decommission setting, so that it does not apply to a later broker with the same id.</summary>
     private static ConfigRecord ClearDecommission(int brokerId)

@@ -65,9 +65,13 @@ public static class AlterConfigsDecision
         var counts = alterations.CountBy(alteration => alteration.Target).ToDictionary();
         foreach (var (target, changes) in alterations)
         {
-            var (error, message) = counts[target] > 1
-                ? (ErrorCode.InvalidRequest, "The request names this resource twice. Put its changes into one entry.")
-                : Alter(image, target, changes, context, validateOnly ? [] : records);
+            if (counts[target] > 1)
+            {
+                report(target, ErrorCode.InvalidRequest, "The request names this resource twice. Put its changes into one entry.");
+                continue;
+            }
+
+            var (error, message) = Alter(image, target, changes, context, validateOnly ? [] : records);
             report(target, error, ErrorText.Clip(message));
         }
 
@@ -137,28 +141,9 @@ public static class AlterConfigsDecision
             }
         }
 
-        if (target.Type == ConfigResourceType.Topic && ScheduleSettingRules.CheckChange(current, altered) is { } rebound)
-        {
-            return (ErrorCode.InvalidConfig, rebound);
-        }
-
-        if (target.Type == ConfigResourceType.Topic
-            && (TopicSettingRules.CheckTogether(altered)
-                ?? TopicSettingRules.CheckTier(current, altered, context.Settings)
-                ?? KeyIndexFeature.Check(image, current, altered)
-                ?? KeyIndexRules.CheckChange(current, altered, image.FindTopic(target.Name)?.Partitions.Length ?? 0)) is { } conflict)
+        if (CheckSettingsTogether(image, target, current, altered, context) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);
-        }
-
-        if (target.Type == ConfigResourceType.Group && GroupSettingRules.Check(altered, context.Settings) is { } outOfBounds)
-        {
-            return (ErrorCode.InvalidConfig, outOfBounds);
-        }
-
-        if (target.Type == ConfigResourceType.ClientMetrics && MetricsSubscription.Check(altered) is { } illegal)
-        {
-            return (ErrorCode.InvalidConfig, illegal);
         }
 
         // Checked last, as in Kafka: an invalid setting of an unknown topic is reported as an invalid setting.
@@ -179,6 +164,27 @@ public static class AlterConfigsDecision
         return (ErrorCode.None, null);
     }
 
+    /// <returns>Why the resource cannot have this combination of settings; null if it can.</returns>
+    private static string? CheckSettingsTogether(
+        MetadataImage image,
+        ConfigResource target,
+        ImmutableSortedDictionary<string, string> current,
+        ImmutableSortedDictionary<string, string>.Builder altered,
+        ControllerContext context)
+    {
+        return target.Type switch
+        {
+            ConfigResourceType.Topic => ScheduleSettingRules.CheckChange(current, altered)
+                ?? TopicSettingRules.CheckTogether(altered)
+                ?? TopicSettingRules.CheckTier(current, altered, context.Settings)
+                ?? KeyIndexFeature.Check(image, current, altered)
+                ?? KeyIndexRules.CheckChange(current, altered, image.FindTopic(target.Name)?.Partitions.Length ?? 0),
+            ConfigResourceType.Group => GroupSettingRules.Check(altered, context.Settings),
+            ConfigResourceType.ClientMetrics => MetricsSubscription.Check(altered),
+            _ => null,
+        };
+    }
+
     /// <summary>With eligible leader replicas, all brokers must use the same min.insync.replicas; see <see cref="UpdateFeaturesDecision"/>.</summary>
     private static string? MinInSyncError(MetadataImage image, ConfigResource target, Change change)
     {
@@ -192,9 +198,12 @@ public static class AlterConfigsDecision
             return "With eligible leader replicas, all brokers share one min.insync.replicas. Set it for the cluster or a topic.";
         }
 
-        return change.Operation == Operation.Delete
-            ? "With eligible leader replicas, the cluster needs a min.insync.replicas. Change it instead of deleting it."
-            : null;
+        if (change.Operation == Operation.Delete)
+        {
+            return "With eligible leader replicas, the cluster needs a min.insync.replicas. Change it instead of deleting it.";
+        }
+
+        return null;
     }
 
     /// <summary>Refuses the setting at a metadata.version at which the controller ignores cordoned directories.</summary>
@@ -206,11 +215,18 @@ public static class AlterConfigsDecision
             : null;
 
     /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
-    private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change) =>
-        target == ConfigResource.AllBrokers && change.Operation != Operation.Delete && ListenerSettings.IsLimit(change.Name)
-        && image.FindBrokerWithout(ListenerLimitsFeature) is { } earlier
-            ? $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version."
-            : null;
+    private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change)
+    {
+        var setsLimitForAll = target == ConfigResource.AllBrokers
+            && change.Operation != Operation.Delete
+            && ListenerSettings.IsLimit(change.Name);
+        if (setsLimitForAll && image.FindBrokerWithout(ListenerLimitsFeature) is { } earlier)
+        {
+            return $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version.";
+        }
+
+        return null;
+    }
 
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {
@@ -255,9 +271,12 @@ public static class AlterConfigsDecision
 
         if (target.Type == ConfigResourceType.Broker && !DynamicBrokerSettings.Contains(change.Name))
         {
-            return DynamicBrokerSettings.NeedsListenerPrefix(change.Name)
-                ? $"Cannot update the setting {change.Name} for all listeners: set listener.name.NAME.{change.Name}."
-                : $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
+            if (DynamicBrokerSettings.NeedsListenerPrefix(change.Name))
+            {
+                return $"Cannot update the setting {change.Name} for all listeners: set listener.name.NAME.{change.Name}.";
+            }
+
+            return $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
         }
 
         if (target == ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfOneBroker(change.Name))

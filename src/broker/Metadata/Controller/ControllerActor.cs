@@ -63,7 +63,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     public ControllerActor(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
     {
-        (_log, _latest, _context, _epoch) = (log, image, context with { ClusterId = clusterId }, epoch);
+        _log = log;
+        _latest = image;
+        _context = context with { ClusterId = clusterId };
+        _epoch = epoch;
         _applied = image.Offset;
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);

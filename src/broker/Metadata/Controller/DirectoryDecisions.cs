@@ -76,13 +76,24 @@ public static class AssignReplicasToDirsDecision
 
         var assigned = partition with { Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory) };
         var changes = context.Changes(image, _ => true);
-        // The replica was in a directory that the broker no longer has. Its log started empty here, so it may lack committed records.
-        var before = partition.DirectoryOf(broker.Id);
-        var isFromStart = before != DirectoryIds.Lost && !broker.IsOnline(before);
-        var record = (!broker.IsOnline(directory) ? changes.ReplicaFailed(topic, index, assigned, broker.Id)
-            : isFromStart ? changes.Move(topic, index, assigned, assigned, mayLack: broker.Id)
-            : changes.Change(topic, index, assigned, assigned.Isr))
-            ?? new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index };
+        var previousDirectory = partition.DirectoryOf(broker.Id);
+        PartitionChangeRecord? record;
+        if (!broker.IsOnline(directory))
+        {
+            record = changes.ReplicaFailed(topic, index, assigned, broker.Id);
+        }
+        else if (previousDirectory != DirectoryIds.Lost && !broker.IsOnline(previousDirectory))
+        {
+            // The replica was in a directory that the broker no longer has. Its log started empty here, so it may lack
+            // committed records.
+            record = changes.Move(topic, index, assigned, assigned, mayLack: broker.Id);
+        }
+        else
+        {
+            record = changes.Change(topic, index, assigned, assigned.Isr);
+        }
+
+        record ??= new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index };
         record.Directories ??= [.. assigned.Directories];
         records.Add(record);
         return ErrorCode.None;

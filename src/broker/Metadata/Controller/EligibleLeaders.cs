@@ -32,8 +32,18 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
         };
     }
 
-    private static ImmutableArray<int> LastToLead(PartitionRegistration was) =>
-        was.Leader != PartitionRegistration.NoLeader ? [was.Leader]
-        : !was.LastKnownElr.IsEmpty ? was.LastKnownElr
-        : [.. was.Isr.Concat(was.EligibleLeaderReplicas).Take(1)];
+    private static ImmutableArray<int> LastToLead(PartitionRegistration was)
+    {
+        if (was.Leader != PartitionRegistration.NoLeader)
+        {
+            return [was.Leader];
+        }
+
+        if (!was.LastKnownElr.IsEmpty)
+        {
+            return was.LastKnownElr;
+        }
+
+        return [.. was.Isr.Concat(was.EligibleLeaderReplicas).Take(1)];
+    }
 }

@@ -172,9 +172,12 @@ public static class UpdateFeaturesDecision
         }
 
         var current = LevelOf(image, update.Feature);
-        return level < current ? CheckDowngrade(feature, type)
-            : level > current && type != Upgrade ? "this would be an upgrade."
-            : null;
+        if (level < current)
+        {
+            return CheckDowngrade(feature, type);
+        }
+
+        return level > current && type != Upgrade ? "this would be an upgrade." : null;
     }
 
     private static bool Supports(BrokerRegistration broker, string name, short level) =>
@@ -184,9 +187,23 @@ public static class UpdateFeaturesDecision
     /// As in Kafka, metadata.version cannot be lowered, because levels below 30 cannot hold the metadata of level 30. Neither can kraft.version,
     /// because voters have directory ids.
     /// </remarks>
-    private static string? CheckDowngrade(Feature feature, sbyte type) =>
-        type == Upgrade ? "this would be a downgrade, which has to be asked for as one."
-        : feature == Features.Quorum || feature.Name == Features.MetadataVersionName ? "a downgrade would lose metadata."
-        : feature.Name == Features.GroupVersionName ? "it would have no effect. group.coordinator.rebalance.protocols turns the protocol off."
-        : null;
+    private static string? CheckDowngrade(Feature feature, sbyte type)
+    {
+        if (type == Upgrade)
+        {
+            return "this would be a downgrade, which has to be asked for as one.";
+        }
+
+        if (feature == Features.Quorum || feature.Name == Features.MetadataVersionName)
+        {
+            return "a downgrade would lose metadata.";
+        }
+
+        if (feature.Name == Features.GroupVersionName)
+        {
+            return "it would have no effect. group.coordinator.rebalance.protocols turns the protocol off.";
+        }
+
+        return null;
+    }
 }

@@ -38,14 +38,15 @@ public static class InitialFeatures
         var version = release is null ? Features.MetadataVersion : LevelOf(release);
         var levels = Features.Supported.ToImmutableSortedDictionary(
             feature => feature.Name,
-            feature => feature.Name == Features.MetadataVersionName ? version
-                : version >= Since.GetValueOrDefault(feature.Name) ? feature.Max
-                : feature.Min,
+            feature => ChooseDefaultLevel(feature, version),
             StringComparer.Ordinal);
         foreach (var member in SettingDefinition.SplitList(features))
         {
             var (name, level) = Parse(member);
-            levels = name == Features.Quorum.Name ? levels : levels.SetItem(name, level);
+            if (name != Features.Quorum.Name)
+            {
+                levels = levels.SetItem(name, level);
+            }
         }
 
         if (levels[Features.EligibleLeadersName] > 0 && version < EligibleLeadersNeed)
@@ -54,6 +55,16 @@ public static class InitialFeatures
         }
 
         return levels;
+    }
+
+    private static short ChooseDefaultLevel(Feature feature, short metadataVersion)
+    {
+        if (feature.Name == Features.MetadataVersionName)
+        {
+            return metadataVersion;
+        }
+
+        return metadataVersion >= Since.GetValueOrDefault(feature.Name) ? feature.Max : feature.Min;
     }
 
     private static short LevelOf(string release)

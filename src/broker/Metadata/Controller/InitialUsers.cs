@@ -7,8 +7,13 @@ namespace Milena.Metadata.Controller;
 /// <summary>Creates the configured first user in a cluster without users, so that an operator can log in and add the others.</summary>
 internal static class InitialUsers
 {
-    public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context) =>
-        context.InitialUser is { } first && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null
-            ? [AccessRecords.Of(first.Name, first.Hash, first.Credential)]
-            : [];
+    public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
+    {
+        if (context.InitialUser is { } first && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null)
+        {
+            return [AccessRecords.Of(first.Name, first.Hash, first.Credential)];
+        }
+
+        return [];
+    }
 }

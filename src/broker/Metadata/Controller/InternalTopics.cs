@@ -66,15 +66,23 @@ public static class InternalTopics
         }
 
         var changes = context.Changes(image, _ => true);
-        var grown = Enumerable.Range(0, topic.Partitions.Length)
-            .Select(index => (Index: index, Was: topic.Partitions[index]))
-            .Select(entry => (entry.Index, entry.Was,
-                Wanted: Math.Min(factor, usable.Count(broker => !broker.IsCordoned || entry.Was.Replicas.Contains(broker.Id)))))
-            .Where(entry => entry.Was.Replicas.Length < entry.Wanted)
-            .Select(entry => (IMessage?)changes.Move(
-                topic, entry.Index, entry.Was, Reassignment.Begin(entry.Was, More(entry.Was, usable, entry.Wanted, entry.Index))))
-            .OfType<IMessage>()
-            .ToList();
+        var grown = new List<IMessage>();
+        foreach (var (index, partition) in topic.Partitions.Index())
+        {
+            var possibleReplicas = usable.Count(broker => !broker.IsCordoned || partition.Replicas.Contains(broker.Id));
+            var wantedReplicas = Math.Min(factor, possibleReplicas);
+            if (partition.Replicas.Length >= wantedReplicas)
+            {
+                continue;
+            }
+
+            var target = More(partition, usable, wantedReplicas, index);
+            if (changes.Move(topic, index, partition, Reassignment.Begin(partition, target)) is { } change)
+            {
+                grown.Add(change);
+            }
+        }
+
         return grown.Count == 0 && IsGrown(image, topic) ? [MinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))] : grown;
     }
 

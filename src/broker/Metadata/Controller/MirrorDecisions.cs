@@ -40,11 +40,21 @@ public static class MirrorDecisions
             .With(request.Settings.Select(setting => KeyValuePair.Create(setting.Name, setting.Value)));
 
     /// <summary>The records that go with the deletion of topics. Their mirrors remember the names, or they would create the topics again.</summary>
-    internal static IEnumerable<IMessage> Forget(MetadataImage image, IEnumerable<Guid> deleted) =>
-        deleted.Select(image.Mirrors.Find).OfType<MirroredTopic>().GroupBy(topic => image.Mirrors.ByName[topic.Mirror]).SelectMany(topics =>
-            topics.SelectMany(topic => MirrorRecords.Remove(image, topic))
-                .Concat(MirrorRecords.Write(image, topics.Key with { Deleted = topics.Key.Deleted.Union(topics.Select(topic => topic.Name)) })))
-            .Concat(deleted.SelectMany(id => MirrorRecords.RemoveEpochs(image, id)));
+    internal static IEnumerable<IMessage> Forget(MetadataImage image, IEnumerable<Guid> deleted)
+    {
+        var records = new List<IMessage>();
+        var mirroredTopics = deleted.Select(image.Mirrors.Find).OfType<MirroredTopic>();
+        foreach (var topics in mirroredTopics.GroupBy(topic => topic.Mirror))
+        {
+            var mirror = image.Mirrors.ByName[topics.Key];
+            var deletedNames = mirror.Deleted.Union(topics.Select(topic => topic.Name));
+            records.AddRange(topics.SelectMany(topic => MirrorRecords.Remove(image, topic)));
+            records.AddRange(MirrorRecords.Write(image, mirror with { Deleted = deletedNames }));
+        }
+
+        records.AddRange(deleted.SelectMany(id => MirrorRecords.RemoveEpochs(image, id)));
+        return records;
+    }
 
     internal static Decision Reject(ErrorCode error, string reason) =>
         Decision.Reject(new AlterMirrorResponse { ErrorCode = error, ErrorMessage = ErrorText.Clip(reason) });
@@ -61,9 +71,12 @@ public static class MirrorDecisions
         if (existing is not null)
         {
             // The same request again: its first response may have been lost.
-            return existing.Settings.Equals(settings)
-                ? Accept([], [])
-                : Reject(ErrorCode.DuplicateResource, $"It exists with other settings. To change them: milena mirror change {existing.Name}");
+            if (existing.Settings.Equals(settings))
+            {
+                return Accept([], []);
+            }
+
+            return Reject(ErrorCode.DuplicateResource, $"It exists with other settings. To change them: milena mirror change {existing.Name}");
         }
 
         if (request.Mirror.Length > MaxNameLength || !TopicNames.IsValid(request.Mirror))
@@ -79,16 +92,31 @@ public static class MirrorDecisions
                 + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {earlier.Id}.");
         }
 
-        return image.Mirrors.ByName.Count >= MaxMirrors
-            ? Reject(ErrorCode.PolicyViolation, $"A cluster may have {MaxMirrors} mirrors.")
-            : Store(image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
+        if (image.Mirrors.ByName.Count >= MaxMirrors)
+        {
+            return Reject(ErrorCode.PolicyViolation, $"A cluster may have {MaxMirrors} mirrors.");
+        }
+
+        return Store(image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
     }
 
-    private static Decision Store(MetadataImage image, MirrorImage mirror) =>
-        mirror.Settings.All.Count > MaxSettings || mirror.Settings.All.Keys.Any(name => name.Length is 0 or > TopicNames.MaxLength)
-            ? Reject(ErrorCode.InvalidConfig, $"A mirror may have {MaxSettings} settings, with names of 1 to {TopicNames.MaxLength} characters.")
-        : mirror.Settings.Check() is { } wrong ? Reject(ErrorCode.InvalidConfig, wrong)
-        : Accept(MirrorRecords.Write(image, mirror), []);
+    private static Decision Store(MetadataImage image, MirrorImage mirror)
+    {
+        var settings = mirror.Settings.All;
+        if (settings.Count > MaxSettings || settings.Keys.Any(name => name.Length is 0 or > TopicNames.MaxLength))
+        {
+            return Reject(
+                ErrorCode.InvalidConfig,
+                $"A mirror may have {MaxSettings} settings, with names of 1 to {TopicNames.MaxLength} characters.");
+        }
+
+        if (mirror.Settings.Check() is { } problem)
+        {
+            return Reject(ErrorCode.InvalidConfig, problem);
+        }
+
+        return Accept(MirrorRecords.Write(image, mirror), []);
+    }
 
     private static Decision Stop(MetadataImage image, MirrorImage mirror, bool deleteTopics)
     {
@@ -153,12 +181,7 @@ public static class MirrorDecisions
         List<MirroredTopic> inCutover = [.. states[MirrorState.CatchingUp], .. states[MirrorState.Sealing]];
         List<MirroredTopic> following = [.. states[MirrorState.Following]];
         List<MirroredTopic> inFailback = [.. states[MirrorState.Returning], .. states[MirrorState.HandingBack]];
-        var error = isForced ? null
-            : inFailback.Count > 0 ? $"{SubjectOf(inFailback)} in failback. To end that, even if the source lacks records, add --now."
-            : following.FindAll(topic => topic.IsPaused) is { Count: > 0 } paused ? $"{SubjectOf(paused)} paused, and cannot get the last records."
-            : inCutover.Count > 0 && following.Count > 0 ? $"{SubjectOf(inCutover)} in another cutover. Wait for its end."
-            : null;
-        if (error is not null)
+        if (!isForced && FindCutoverObstacle(following, inCutover, inFailback) is { } error)
         {
             return Reject(ErrorCode.InvalidRequest, error);
         }
@@ -175,13 +198,39 @@ public static class MirrorDecisions
         return Accept(switching.Concat(staying).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
     }
 
+    /// <returns>Why only a forced cutover can start now; null if a clean one can.</returns>
+    private static string? FindCutoverObstacle(
+        List<MirroredTopic> following, List<MirroredTopic> inCutover, List<MirroredTopic> inFailback)
+    {
+        if (inFailback.Count > 0)
+        {
+            return $"{SubjectOf(inFailback)} in failback. To end that, even if the source lacks records, add --now.";
+        }
+
+        var paused = following.FindAll(topic => topic.IsPaused);
+        if (paused.Count > 0)
+        {
+            return $"{SubjectOf(paused)} paused, and cannot get the last records.";
+        }
+
+        if (inCutover.Count > 0 && following.Count > 0)
+        {
+            return $"{SubjectOf(inCutover)} in another cutover. Wait for its end.";
+        }
+
+        return null;
+    }
+
     private static Decision Return(MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
     {
         var state = finish ? MirrorState.HandingBack : MirrorState.Returning;
-        return topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } others
-            ? Reject(ErrorCode.InvalidRequest, $"{SubjectOf(others)} not cut over, and still the source's.")
-            : Accept(
-                topics.Where(topic => topic.State != state).SelectMany(topic => MirrorRecords.Write(image, Moved(topic, state, context))), topics);
+        if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } others)
+        {
+            return Reject(ErrorCode.InvalidRequest, $"{SubjectOf(others)} not cut over, and still the source's.");
+        }
+
+        return Accept(
+            topics.Where(topic => topic.State != state).SelectMany(topic => MirrorRecords.Write(image, Moved(topic, state, context))), topics);
     }
 
     private static string SubjectOf(List<MirroredTopic> topics) =>

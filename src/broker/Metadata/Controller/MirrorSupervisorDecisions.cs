@@ -121,9 +121,12 @@ internal static class MirrorSupervisorDecisions
             },
             context,
             isOfMirror: true);
-        return ((CreatePartitionsResponse)grown.Response).Results.Find(result => result.ErrorCode != ErrorCode.None) is { } rejected
-            ? Reject(rejected.ErrorCode, rejected.ErrorMessage ?? "")
-            : Accept(grown.Records, []);
+        if (((CreatePartitionsResponse)grown.Response).Results.Find(result => result.ErrorCode != ErrorCode.None) is { } rejected)
+        {
+            return Reject(rejected.ErrorCode, rejected.ErrorMessage ?? "");
+        }
+
+        return Accept(grown.Records, []);
     }
 
     private static Decision Move(
@@ -143,21 +146,29 @@ internal static class MirrorSupervisorDecisions
                 return Reject(ErrorCode.InvalidUpdateVersion, $"The topic '{stored.Name}' has got partitions meanwhile.");
             }
 
-            var moved = Moved(stored, to, context);
+            var moved = Moved(stored, to, context) with
+            {
+                Note = ErrorText.Clip(wanted.Note),
+                IsForced = stored.IsForced && to != MirrorState.Following,
+            };
             if (isSwitch && stored.IsForced)
             {
                 records.Add(MirrorRecords.Fork(image, stored.Name, moved.Since, wanted.SwitchOffsets));
             }
 
-            var now = moved.Since.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
-            records.AddRange(MirrorRecords.Write(image, moved with
+            if (isSwitch)
             {
-                Marks = isSwitch ? stored.Marks.SetItem(MirrorMarks.SwitchedAt, now) : stored.Marks,
-                Note = ErrorText.Clip(wanted.Note),
-                IsForced = stored.IsForced && to != MirrorState.Following,
-                SwitchOffsets = isSwitch ? [.. wanted.SwitchOffsets] : stored.SwitchOffsets,
-            }));
-            if ((isSwitch || (stored.State, to) is (MirrorState.HandingBack, MirrorState.Following)) && image.FindTopic(stored.Id) is { } topic)
+                var now = moved.Since.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+                moved = moved with
+                {
+                    Marks = stored.Marks.SetItem(MirrorMarks.SwitchedAt, now),
+                    SwitchOffsets = [.. wanted.SwitchOffsets],
+                };
+            }
+
+            records.AddRange(MirrorRecords.Write(image, moved));
+            var endsFailback = stored.State == MirrorState.HandingBack && to == MirrorState.Following;
+            if ((isSwitch || endsFailback) && image.FindTopic(stored.Id) is { } topic)
             {
                 records.AddRange(MirrorIdentities.RaiseLeaderEpochs(image, stored));
                 records.AddRange(MirrorRecords.BumpLeaderEpochs(image, topic, MirrorIdentities.MinLeaderEpoch(stored)));

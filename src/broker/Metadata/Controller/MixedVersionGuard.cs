@@ -12,13 +12,19 @@ namespace Milena.Metadata.Controller;
 public static class MixedVersionGuard
 {
     /// <returns>Null where all brokers can read what the request writes.</returns>
-    public static Decision? Reject(MetadataImage image, IRequestMessage request) =>
-        request is AlterUserScramCredentialsRequest or CreateAclsRequest or DeleteAclsRequest or AlterClientQuotasRequest && Find(image) is { } broker
-            ? Decision.Reject(Respond(
-                request,
-                $"Broker {broker.Id} runs an earlier version, which cannot read users, ACLs and quotas. "
-                + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {broker.Id}."))
-            : null;
+    public static Decision? Reject(MetadataImage image, IRequestMessage request)
+    {
+        var writesAccessRecords =
+            request is AlterUserScramCredentialsRequest or CreateAclsRequest or DeleteAclsRequest or AlterClientQuotasRequest;
+        if (!writesAccessRecords || Find(image) is not { } broker)
+        {
+            return null;
+        }
+
+        var reason = $"Broker {broker.Id} runs an earlier version, which cannot read users, ACLs and quotas. "
+            + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {broker.Id}.";
+        return Decision.Reject(Respond(request, reason));
+    }
 
     /// <summary>Finds a broker that cannot read these records. All versions that can also register <see cref="Features.ShareVersionName"/>.</summary>
     public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);

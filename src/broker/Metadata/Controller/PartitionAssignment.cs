@@ -20,9 +20,15 @@ public static class PartitionAssignment
 
     /// <param name="partitions">The number of partitions that this topic asks for.</param>
     /// <param name="before">The number of partitions that earlier topics of the request received.</param>
-    public static string? CheckCount(int partitions, int before) => partitions > MaxNewPartitions - before
-        ? $"One request may create {MaxNewPartitions} partitions, and {partitions} after {before} are more. Split the request."
-        : null;
+    public static string? CheckCount(int partitions, int before)
+    {
+        if (partitions > MaxNewPartitions - before)
+        {
+            return $"One request may create {MaxNewPartitions} partitions, and {partitions} after {before} are more. Split the request.";
+        }
+
+        return null;
+    }
 
     public static (ErrorCode Error, string Message) PlaceNew(
         MetadataImage image, int partitions, int replicationFactor, ControllerContext context, out ImmutableArray<ImmutableArray<int>> assignment)
@@ -49,9 +55,13 @@ public static class PartitionAssignment
         {
             if (byIndex[index].PartitionIndex != index)
             {
-                return (ErrorCode.InvalidReplicaAssignment, index > 0 && byIndex[index].PartitionIndex == index - 1
-                    ? $"The assignment lists partition {index - 1} twice."
-                    : $"The assignment lacks partition {index}. Number the partitions from 0, without gaps.");
+                if (index > 0 && byIndex[index].PartitionIndex == index - 1)
+                {
+                    return (ErrorCode.InvalidReplicaAssignment, $"The assignment lists partition {index - 1} twice.");
+                }
+
+                return (ErrorCode.InvalidReplicaAssignment,
+                    $"The assignment lacks partition {index}. Number the partitions from 0, without gaps.");
             }
         }
 

@@ -92,24 +92,48 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? Move(TopicImage topic, int index, PartitionRegistration was, PartitionRegistration wanted, int mayLack = Nobody)
     {
-        wanted = eligible.Follow(topic.Name, was, Reassignment.EndIfDone(wanted), mayLack);
-        var leader = wanted.Isr.Contains(was.Leader) && MayLead(was, was.Leader) ? was.Leader : FirstToLead(was, wanted, wanted.Isr.Contains);
-        if (leader == PartitionRegistration.NoLeader
-            && FirstToLead(was, wanted, wanted.EligibleLeaderReplicas.Contains) is var clean and not PartitionRegistration.NoLeader)
+        var withEligibleReplicas = eligible.Follow(topic.Name, was, Reassignment.EndIfDone(wanted), mayLack);
+        var withLeader = ElectLeader(topic, was, withEligibleReplicas, mayLack);
+        return Record(topic, index, was, withLeader);
+    }
+
+    /// <summary>Keeps the leader if it can. Otherwise tries the ISR, the eligible replicas, and an unclean election.</summary>
+    private PartitionRegistration ElectLeader(TopicImage topic, PartitionRegistration was, PartitionRegistration wanted, int mayLack)
+    {
+        if (wanted.Isr.Contains(was.Leader) && MayLead(was, was.Leader))
         {
-            // An eligible replica holds all committed records. Later records on other replicas were never acknowledged to an acks=all producer.
-            (leader, wanted) = (clean, eligible.Follow(topic.Name, was, wanted with { Isr = [clean] }, mayLack));
+            return wanted with { Leader = was.Leader };
         }
 
-        if (leader == PartitionRegistration.NoLeader
-            && FirstToLead(was, wanted, replica => MayLeadUncleanly(topic, wanted, replica))
-                is var unclean and not PartitionRegistration.NoLeader)
+        var inSyncLeader = FirstToLead(was, wanted, wanted.Isr.Contains);
+        if (inSyncLeader != PartitionRegistration.NoLeader)
         {
-            // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
-            (leader, wanted) = (unclean, wanted with { Isr = [unclean], EligibleLeaderReplicas = [], LastKnownElr = [], LeaderRecoveryState = 1 });
+            return wanted with { Leader = inSyncLeader };
         }
 
-        return Record(topic, index, was, wanted with { Leader = leader });
+        var eligibleLeader = FirstToLead(was, wanted, wanted.EligibleLeaderReplicas.Contains);
+        if (eligibleLeader != PartitionRegistration.NoLeader)
+        {
+            // An eligible replica holds all committed records. Later records on other replicas were never acknowledged
+            // to an acks=all producer.
+            return eligible.Follow(topic.Name, was, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
+        }
+
+        // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
+        var uncleanLeader = FirstToLead(was, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
+        if (uncleanLeader == PartitionRegistration.NoLeader)
+        {
+            return wanted with { Leader = PartitionRegistration.NoLeader };
+        }
+
+        return wanted with
+        {
+            Leader = uncleanLeader,
+            Isr = [uncleanLeader],
+            EligibleLeaderReplicas = [],
+            LastKnownElr = [],
+            LeaderRecoveryState = 1,
+        };
     }
 
     /// <summary>
@@ -135,9 +159,12 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     public PartitionChangeRecord? Prefer(TopicImage topic, int index, PartitionRegistration was)
     {
         var preferred = was.Replicas[0];
-        return preferred != was.Leader && was.Isr.Contains(preferred) && MayLead(was, preferred)
-            ? Record(topic, index, was, was with { Leader = preferred })
-            : null;
+        if (preferred != was.Leader && was.Isr.Contains(preferred) && MayLead(was, preferred))
+        {
+            return Record(topic, index, was, was with { Leader = preferred });
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -149,9 +176,12 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     {
         if (was.Leader != replica)
         {
-            return was.Leader != PartitionRegistration.NoLeader && was.Isr.Contains(was.Leader)
-                ? Change(topic, index, was, was.Isr.Remove(replica))
-                : null;
+            if (was.Leader != PartitionRegistration.NoLeader && was.Isr.Contains(was.Leader))
+            {
+                return Change(topic, index, was, was.Isr.Remove(replica));
+            }
+
+            return null;
         }
 
         var at = was.Replicas.IndexOf(replica);

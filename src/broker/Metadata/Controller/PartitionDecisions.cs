@@ -23,13 +23,16 @@ public static class AlterPartitionDecision
         foreach (var wanted in request.Topics)
         {
             var topic = image.FindTopic(wanted.TopicId);
-            response.Topics.Add(new()
+            var results = new List<AlterPartitionResponse.PartitionData>();
+            foreach (var partition in wanted.Partitions)
             {
-                TopicId = wanted.TopicId,
-                Partitions = [.. wanted.Partitions.Select(partition => seen.Add((wanted.TopicId, partition.PartitionIndex))
+                var isFirstMention = seen.Add((wanted.TopicId, partition.PartitionIndex));
+                results.Add(isFirstMention
                     ? Alter(image, request.BrokerId, topic, partition, context, records)
-                    : Rejected(partition, ErrorCode.InvalidRequest))],
-            });
+                    : Rejected(partition, ErrorCode.InvalidRequest));
+            }
+
+            response.Topics.Add(new() { TopicId = wanted.TopicId, Partitions = results });
         }
 
         return new Decision(records, response);
@@ -207,9 +210,9 @@ public static class ElectLeadersDecision
             return Result(index, ErrorCode.ElectionNotNeeded, null);
         }
 
-        var change = type == Preferred ? changes.Prefer(topic, index, partition)
-            : changes.Change(topic, index, partition, partition.Isr) is { Leader: >= 0 } elected ? elected
-            : changes.AcceptLoss(topic, index, partition);
+        var change = type == Preferred
+            ? changes.Prefer(topic, index, partition)
+            : ElectUncleanly(changes, topic, index, partition);
         if (change is null)
         {
             return Result(index, type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable, null);
@@ -217,6 +220,13 @@ public static class ElectLeadersDecision
 
         records[(name, index)] = change;
         return Result(index, ErrorCode.None, null);
+    }
+
+    private static PartitionChangeRecord? ElectUncleanly(
+        PartitionChanges changes, TopicImage topic, int index, PartitionRegistration partition)
+    {
+        var election = changes.Change(topic, index, partition, partition.Isr);
+        return election is { Leader: >= 0 } ? election : changes.AcceptLoss(topic, index, partition);
     }
 
     private static ElectLeadersResponse.PartitionResultStruct Result(int index, ErrorCode error, string? message) =>

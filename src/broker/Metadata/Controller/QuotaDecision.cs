@@ -17,7 +17,12 @@ public static class AlterClientQuotasDecision
         foreach (var entry in request.Entries)
         {
             var (entity, wrong) = QuotaEntity.Of([.. entry.Entity.Select(part => (part.EntityType, part.EntityName))]);
-            wrong ??= seen.Add(entity!) ? Check(entity!, entry.Ops) : "Each entity must appear at most once.";
+            if (wrong is null)
+            {
+                var isFirstMention = seen.Add(entity!);
+                wrong = isFirstMention ? Check(entity!, entry.Ops) : "Each entity must appear at most once.";
+            }
+
             if (wrong is null)
             {
                 records.AddRange(Changes(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
@@ -35,22 +40,37 @@ public static class AlterClientQuotasDecision
         return request.ValidateOnly ? Decision.Reject(response) : new Decision(records, response);
     }
 
-    private static string? Check(QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes) =>
-        changes.GroupBy(change => change.Key).FirstOrDefault(group => group.Count() > 1) is { } repeated
-            ? $"The quota {repeated.Key} stands there twice."
-            : changes.Select(change => QuotaKeys.Check(entity, change.Key, change.Remove ? 0 : change.Value))
-                .FirstOrDefault(wrong => wrong is not null);
+    private static string? Check(QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
+    {
+        if (changes.GroupBy(change => change.Key).FirstOrDefault(group => group.Count() > 1) is { } repeated)
+        {
+            return $"The quota {repeated.Key} stands there twice.";
+        }
+
+        return changes.Select(change => QuotaKeys.Check(entity, change.Key, change.Remove ? 0 : change.Value))
+            .FirstOrDefault(problem => problem is not null);
+    }
 
     private static IEnumerable<ClientQuotaRecord> Changes(
-        ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes) =>
-        from change in changes
-        let old = current?.TryGetValue(change.Key, out var value) == true ? value : (double?)null
-        where change.Remove ? old is not null : old != change.Value
-        select new ClientQuotaRecord
+        ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
+    {
+        foreach (var change in changes)
         {
-            Entity = [.. entity.Parts.Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name })],
-            Key = change.Key,
-            Value = change.Remove ? 0 : change.Value,
-            Remove = change.Remove,
-        };
+            double? oldValue = current?.TryGetValue(change.Key, out var value) == true ? value : null;
+            double? newValue = change.Remove ? null : change.Value;
+            if (oldValue == newValue)
+            {
+                continue;
+            }
+
+            yield return new ClientQuotaRecord
+            {
+                Entity = [.. entity.Parts.Select(
+                    part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name })],
+                Key = change.Key,
+                Value = newValue ?? 0,
+                Remove = change.Remove,
+            };
+        }
+    }
 }

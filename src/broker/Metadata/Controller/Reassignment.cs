@@ -30,29 +30,35 @@ public static class Reassignment
     public static PartitionRegistration? Cancel(PartitionRegistration partition)
     {
         ImmutableArray<int> isr = [.. partition.Isr.Except(partition.AddingReplicas)];
-        return isr.IsEmpty
-            ? null
-            : partition with
-            {
-                Replicas = [.. partition.Replicas.Except(partition.AddingReplicas)],
-                Isr = isr,
-                AddingReplicas = [],
-                RemovingReplicas = []
-            };
+        if (isr.IsEmpty)
+        {
+            return null;
+        }
+
+        return partition with
+        {
+            Replicas = [.. partition.Replicas.Except(partition.AddingReplicas)],
+            Isr = isr,
+            AddingReplicas = [],
+            RemovingReplicas = []
+        };
     }
 
     /// <summary>Completes a reassignment, by removing the old replicas, once all new ones are in sync.</summary>
     internal static PartitionRegistration EndIfDone(PartitionRegistration partition)
     {
         ImmutableArray<int> isr = [.. partition.Isr.Except(partition.RemovingReplicas)];
-        return IsInProgress(partition) && !isr.IsEmpty && partition.AddingReplicas.All(isr.Contains)
-            ? partition with
+        if (IsInProgress(partition) && !isr.IsEmpty && partition.AddingReplicas.All(isr.Contains))
+        {
+            return partition with
             {
                 Replicas = [.. partition.Replicas.Except(partition.RemovingReplicas)],
                 Isr = isr,
                 AddingReplicas = [],
                 RemovingReplicas = []
-            }
-            : partition;
+            };
+        }
+
+        return partition;
     }
 }

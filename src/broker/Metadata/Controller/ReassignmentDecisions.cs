@@ -85,10 +85,13 @@ public static class AlterPartitionReassignmentsDecision
             return ((error, message), null);
         }
 
-        return !mayChangeFactor && target.Count != factor
-            ? ((ErrorCode.InvalidReplicationFactor,
-                $"The move would change the replication factor from {factor} to {target.Count}, which the request forbids."), null)
-            : (null, Reassignment.Begin(partition, assignment[0]));
+        if (!mayChangeFactor && target.Count != factor)
+        {
+            return ((ErrorCode.InvalidReplicationFactor,
+                $"The move would change the replication factor from {factor} to {target.Count}, which the request forbids."), null);
+        }
+
+        return (null, Reassignment.Begin(partition, assignment[0]));
     }
 
     private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) Cancel(PartitionRegistration partition, string name, int index)
@@ -98,10 +101,13 @@ public static class AlterPartitionReassignmentsDecision
             return ((ErrorCode.NoReassignmentInProgress, "The partition is not being moved, so there is nothing to cancel."), null);
         }
 
-        return Reassignment.Cancel(partition) is { } before
-            ? (null, before)
-            : ((ErrorCode.InvalidReplicaAssignment,
-                $"The move of {name}:{index} cannot be cancelled: none of its original replicas is in sync, so records could be lost."), null);
+        if (Reassignment.Cancel(partition) is { } before)
+        {
+            return (null, before);
+        }
+
+        return ((ErrorCode.InvalidReplicaAssignment,
+            $"The move of {name}:{index} cannot be cancelled: none of its original replicas is in sync, so records could be lost."), null);
     }
 }
 
@@ -129,14 +135,19 @@ public static class OngoingReassignments
         return response;
     }
 
-    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? Describe(PartitionRegistration? partition, int index) =>
-        partition is not null && Reassignment.IsInProgress(partition)
-            ? new()
+    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? Describe(PartitionRegistration? partition, int index)
+    {
+        if (partition is not null && Reassignment.IsInProgress(partition))
+        {
+            return new()
             {
                 PartitionIndex = index,
                 Replicas = [.. partition.Replicas],
                 AddingReplicas = [.. partition.AddingReplicas],
                 RemovingReplicas = [.. partition.RemovingReplicas],
-            }
-            : null;
+            };
+        }
+
+        return null;
+    }
 }

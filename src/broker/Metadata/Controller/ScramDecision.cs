@@ -23,7 +23,7 @@ public static class AlterUserScramCredentialsDecision
             user => Result(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
         foreach (var deletion in request.Deletions.Where(deletion => !repeated.Contains(deletion.Name)))
         {
-            var (error, message) = Check(image, deletion);
+            var (error, message) = ValidateDeletion(image, deletion);
             response.Results.Add(Result(deletion.Name, error, message));
             if (error == ErrorCode.None)
             {
@@ -33,7 +33,7 @@ public static class AlterUserScramCredentialsDecision
 
         foreach (var upsertion in request.Upsertions.Where(upsertion => !repeated.Contains(upsertion.Name)))
         {
-            var (error, message) = Check(upsertion);
+            var (error, message) = ValidateUpsertion(upsertion);
             response.Results.Add(Result(upsertion.Name, error, message));
             if (error == ErrorCode.None)
             {
@@ -49,48 +49,99 @@ public static class AlterUserScramCredentialsDecision
     /// <summary>Stores the keys that a mirror has read from its source.</summary>
     public static Decision SetKeys(MetadataImage image, SetScramKeysRequest request)
     {
-        var (error, message) = MixedVersionGuard.Find(image) is { } broker
-            ? (ErrorCode.UnsupportedVersion, $"Broker {broker.Id} runs an earlier version, which cannot read users.")
-            : request.ServerKey.Length != request.StoredKey.Length
-            ? (ErrorCode.UnacceptableCredential, "The two keys of a credential have the same length.")
-            // A key is as long as a salted password.
-            : Check(new AlterUserScramCredentialsRequest.ScramCredentialUpsertion
-            {
-                Name = request.Name,
-                Mechanism = request.Mechanism,
-                Iterations = request.Iterations,
-                Salt = request.Salt,
-                SaltedPassword = request.StoredKey,
-            });
+        var (error, message) = ValidateKeys(image, request);
         var credential = new ScramCredential(request.Salt.ToArray(), request.StoredKey.ToArray(), request.ServerKey.ToArray(), request.Iterations);
         return new Decision(
             error == ErrorCode.None ? [AccessRecords.Of(request.Name, (ScramHash)request.Mechanism, credential)] : [],
             new SetScramKeysResponse { ErrorCode = error, ErrorMessage = message });
     }
 
-    private static (ErrorCode Error, string? Message) Check(MetadataImage image, AlterUserScramCredentialsRequest.ScramCredentialDeletion deletion) =>
-        Check(deletion.Name, deletion.Mechanism) is { } wrong ? wrong
-        : image.Access.Users.GetValueOrDefault(deletion.Name)?[(ScramHash)deletion.Mechanism] is null
-            ? (ErrorCode.ResourceNotFound, $"The user has no credential for {((ScramHash)deletion.Mechanism).MechanismName()}.")
-        : (ErrorCode.None, null);
+    private static (ErrorCode Error, string? Message) ValidateKeys(MetadataImage image, SetScramKeysRequest request)
+    {
+        if (MixedVersionGuard.Find(image) is { } broker)
+        {
+            return (ErrorCode.UnsupportedVersion, $"Broker {broker.Id} runs an earlier version, which cannot read users.");
+        }
 
-    private static (ErrorCode Error, string? Message) Check(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
-        Check(upsertion.Name, upsertion.Mechanism) is { } wrong ? wrong
-        : upsertion.Iterations < ScramCredential.MinIterations
-            ? (ErrorCode.UnacceptableCredential, $"A password is hashed at least {ScramCredential.MinIterations} times.")
-        : upsertion.Iterations > ScramCredential.MaxIterations
-            ? (ErrorCode.UnacceptableCredential, $"A password is hashed at most {ScramCredential.MaxIterations} times.")
-        : upsertion.Salt.Length is 0 or > MaxSaltBytes ? (ErrorCode.UnacceptableCredential, $"A salt has 1 to {MaxSaltBytes} bytes.")
-        : upsertion.SaltedPassword.Length != ((ScramHash)upsertion.Mechanism).Length()
-            ? (ErrorCode.UnacceptableCredential,
-                $"A salted password for {((ScramHash)upsertion.Mechanism).MechanismName()} "
-                + $"has {((ScramHash)upsertion.Mechanism).Length()} bytes.")
-        : (ErrorCode.None, null);
+        if (request.ServerKey.Length != request.StoredKey.Length)
+        {
+            return (ErrorCode.UnacceptableCredential, "The two keys of a credential have the same length.");
+        }
 
-    private static (ErrorCode, string)? Check(string user, sbyte mechanism) =>
-        user.Length == 0 ? (ErrorCode.UnacceptableCredential, "The name of a user cannot be empty.")
-        : !Enum.IsDefined((ScramHash)mechanism) ? (ErrorCode.UnsupportedSaslMechanism, $"There is no SCRAM mechanism with the number {mechanism}.")
-        : null;
+        // A key is as long as a salted password.
+        return ValidateUpsertion(new AlterUserScramCredentialsRequest.ScramCredentialUpsertion
+        {
+            Name = request.Name,
+            Mechanism = request.Mechanism,
+            Iterations = request.Iterations,
+            Salt = request.Salt,
+            SaltedPassword = request.StoredKey,
+        });
+    }
+
+    private static (ErrorCode Error, string? Message) ValidateDeletion(
+        MetadataImage image, AlterUserScramCredentialsRequest.ScramCredentialDeletion deletion)
+    {
+        if (ValidateUserAndMechanism(deletion.Name, deletion.Mechanism) is { } error)
+        {
+            return error;
+        }
+
+        var hash = (ScramHash)deletion.Mechanism;
+        if (image.Access.Users.GetValueOrDefault(deletion.Name)?[hash] is null)
+        {
+            return (ErrorCode.ResourceNotFound, $"The user has no credential for {hash.MechanismName()}.");
+        }
+
+        return (ErrorCode.None, null);
+    }
+
+    private static (ErrorCode Error, string? Message) ValidateUpsertion(
+        AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion)
+    {
+        if (ValidateUserAndMechanism(upsertion.Name, upsertion.Mechanism) is { } error)
+        {
+            return error;
+        }
+
+        if (upsertion.Iterations < ScramCredential.MinIterations)
+        {
+            return (ErrorCode.UnacceptableCredential, $"A password is hashed at least {ScramCredential.MinIterations} times.");
+        }
+
+        if (upsertion.Iterations > ScramCredential.MaxIterations)
+        {
+            return (ErrorCode.UnacceptableCredential, $"A password is hashed at most {ScramCredential.MaxIterations} times.");
+        }
+
+        if (upsertion.Salt.Length is 0 or > MaxSaltBytes)
+        {
+            return (ErrorCode.UnacceptableCredential, $"A salt has 1 to {MaxSaltBytes} bytes.");
+        }
+
+        var hash = (ScramHash)upsertion.Mechanism;
+        if (upsertion.SaltedPassword.Length != hash.Length())
+        {
+            return (ErrorCode.UnacceptableCredential, $"A salted password for {hash.MechanismName()} has {hash.Length()} bytes.");
+        }
+
+        return (ErrorCode.None, null);
+    }
+
+    private static (ErrorCode, string)? ValidateUserAndMechanism(string user, sbyte mechanism)
+    {
+        if (user.Length == 0)
+        {
+            return (ErrorCode.UnacceptableCredential, "The name of a user cannot be empty.");
+        }
+
+        if (!Enum.IsDefined((ScramHash)mechanism))
+        {
+            return (ErrorCode.UnsupportedSaslMechanism, $"There is no SCRAM mechanism with the number {mechanism}.");
+        }
+
+        return null;
+    }
 
     private static AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult Result(string user, ErrorCode error, string? message) =>
         new() { User = user, ErrorCode = error, ErrorMessage = message };

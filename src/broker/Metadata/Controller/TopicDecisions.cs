@@ -24,9 +24,10 @@ public static class CreateTopicsDecision
         var partitions = 0;
         foreach (var topic in request.Topics.DistinctBy(topic => topic.Name))
         {
+            var destination = request.ValidateOnly ? [] : records;
             var result = repeated.Contains(topic.Name)
                 ? Rejection(topic.Name, ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : Create(image, topic, context, collisionKeys, created, partitions, request.ValidateOnly ? [] : records);
+                : Create(image, topic, context, collisionKeys, created, partitions, destination);
             partitions += Math.Max(0, result.NumPartitions);
             response.Topics.Add(result);
         }
@@ -131,9 +132,12 @@ public static class CreateTopicsDecision
                 return (ErrorCode.InvalidRequest, $"The assignment decides the number of partitions. Give -1 in place of {topic.NumPartitions}.");
             }
 
-            return PartitionAssignment.CheckCount(topic.Assignments.Count, partitionsBefore) is { } tooManyAssigned
-                ? (ErrorCode.PolicyViolation, tooManyAssigned)
-                : PartitionAssignment.TakeManual(image, topic.Assignments, out assignment);
+            if (PartitionAssignment.CheckCount(topic.Assignments.Count, partitionsBefore) is { } tooManyAssigned)
+            {
+                return (ErrorCode.PolicyViolation, tooManyAssigned);
+            }
+
+            return PartitionAssignment.TakeManual(image, topic.Assignments, out assignment);
         }
 
         if (topic.ReplicationFactor is < -1 or 0)
@@ -150,9 +154,12 @@ public static class CreateTopicsDecision
 
         var partitions = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
         var replicationFactor = topic.ReplicationFactor == -1 ? context.DefaultReplicationFactor : topic.ReplicationFactor;
-        return PartitionAssignment.CheckCount(partitions, partitionsBefore) is { } tooMany
-            ? (ErrorCode.PolicyViolation, tooMany)
-            : PartitionAssignment.PlaceNew(image, partitions, replicationFactor, context, out assignment);
+        if (PartitionAssignment.CheckCount(partitions, partitionsBefore) is { } tooMany)
+        {
+            return (ErrorCode.PolicyViolation, tooMany);
+        }
+
+        return PartitionAssignment.PlaceNew(image, partitions, replicationFactor, context, out assignment);
     }
 
     private static CreateTopicsResponse.CreatableTopicResult Rejection(string name, ErrorCode error, string message) =>
@@ -202,20 +209,26 @@ public static class DeleteTopicsDecision
     }
 
     /// <summary>The response for a topic that does not exist.</summary>
-    public static DeleteTopicsResponse.DeletableTopicResult Unknown(DeleteTopicsRequest.DeleteTopicState wanted) => wanted.Name is not null
-        ? new()
+    public static DeleteTopicsResponse.DeletableTopicResult Unknown(DeleteTopicsRequest.DeleteTopicState wanted)
+    {
+        if (wanted.Name is not null)
         {
-            Name = wanted.Name,
-            ErrorCode = ErrorCode.UnknownTopicOrPartition,
-            ErrorMessage = "No topic has this name."
+            return new()
+            {
+                Name = wanted.Name,
+                ErrorCode = ErrorCode.UnknownTopicOrPartition,
+                ErrorMessage = "No topic has this name."
+            };
         }
-        : new()
+
+        return new()
         {
             Name = null,
             TopicId = wanted.TopicId,
             ErrorCode = ErrorCode.UnknownTopicId,
             ErrorMessage = "No topic has this id."
         };
+    }
 }
 
 /// <summary>Adds partitions to topics; a count never goes down.</summary>
@@ -231,10 +244,7 @@ public static class CreatePartitionsDecision
         {
             var (error, message) = repeated.Contains(topic.Name)
                 ? (ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : !isOfMirror && image.FindTopic(topic.Name) is { } found
-                    && image.Mirrors.Find(found.Id) is { State: not Wire.MirrorState.Switched } mirrored
-                    ? (ErrorCode.PolicyViolation, $"The topic belongs to the mirror '{mirrored.Mirror}', and has the partitions of its source.")
-                : Grow(image, topic, context, added);
+                : Grow(image, topic, context, isOfMirror, added);
             response.Results.Add(new()
             {
                 Name = topic.Name,
@@ -247,11 +257,18 @@ public static class CreatePartitionsDecision
     }
 
     private static (ErrorCode Error, string Message) Grow(
-        MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic request, ControllerContext context, List<IMessage> records)
+        MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic request, ControllerContext context,
+        bool isOfMirror, List<IMessage> records)
     {
         if (image.FindTopic(request.Name) is not { } topic)
         {
             return (ErrorCode.UnknownTopicOrPartition, $"The topic '{request.Name}' does not exist.");
+        }
+
+        if (!isOfMirror && image.Mirrors.Find(topic.Id) is { State: not Wire.MirrorState.Switched } mirrored)
+        {
+            return (ErrorCode.PolicyViolation,
+                $"The topic belongs to the mirror '{mirrored.Mirror}', and has the partitions of its source.");
         }
 
         if (TopicNames.IsInternal(request.Name))
@@ -272,11 +289,15 @@ public static class CreatePartitionsDecision
         }
 
         var current = topic.Partitions.Length;
-        if (request.Count <= current)
+        if (request.Count == current)
         {
-            return (ErrorCode.InvalidPartitions, request.Count == current
-                ? $"Topic already has {current} partition(s)."
-                : $"{request.Name} has {current} partition(s), and cannot shrink to {request.Count}. Ask for more, or create a new topic.");
+            return (ErrorCode.InvalidPartitions, $"Topic already has {current} partition(s).");
+        }
+
+        if (request.Count < current)
+        {
+            return (ErrorCode.InvalidPartitions,
+                $"{request.Name} has {current} partition(s), and cannot shrink to {request.Count}. Ask for more, or create a new topic.");
         }
 
         var additional = request.Count - current;

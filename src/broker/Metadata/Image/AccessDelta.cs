@@ -68,9 +68,12 @@ internal sealed class AccessDelta(AccessImage image)
         var rules = _rules.ToImmutable();
         var quotas = _quotas.ToImmutable();
         var tokens = _tokens.ToImmutable();
-        return users == image.Users && rules == image.Rules && quotas == image.Quotas && tokens == image.Tokens
-            ? image
-            : new AccessImage(users, rules, quotas) { Tokens = tokens };
+        if (users == image.Users && rules == image.Rules && quotas == image.Quotas && tokens == image.Tokens)
+        {
+            return image;
+        }
+
+        return new AccessImage(users, rules, quotas) { Tokens = tokens };
     }
 
     private void Set(string user, sbyte mechanism, ScramCredential? credential)

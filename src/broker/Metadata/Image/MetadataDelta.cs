@@ -74,10 +74,15 @@ public sealed class MetadataDelta(MetadataImage image)
                 break;
             case NoOpRecord:
                 break;
-            case var access when _access.Replay(access):
-                break;
             default:
-                throw new InvalidDataException($"The metadata log holds a {record.GetType().Name}, which this version does not know how to apply.");
+                var isAccessRecord = _access.Replay(record);
+                if (!isAccessRecord)
+                {
+                    throw new InvalidDataException(
+                        $"The metadata log holds a {record.GetType().Name}, which this version does not know how to apply.");
+                }
+
+                break;
         }
     }
 
@@ -200,22 +205,38 @@ public sealed class MetadataDelta(MetadataImage image)
         }
 
         var old = partitions[record.PartitionId];
-        ImmutableArray<int> replicas = record.Replicas is null ? old.Replicas : [.. record.Replicas];
+        var replicas = ReplaceIfSet(old.Replicas, record.Replicas);
+        var directories = record.Directories ?? (IReadOnlyList<Guid>)old.Directories;
+        var isr = record.Isr is null ? old.Isr : ArrayInterner.Isr(record.Isr, replicas);
+        var recoveryState = record.LeaderRecoveryState < 0 ? old.LeaderRecoveryState : record.LeaderRecoveryState;
+        var leader = old.Leader;
+        var leaderEpoch = old.LeaderEpoch;
+        if (record.Leader != unchanged)
+        {
+            // Naming a leader starts a new leader epoch, even if the leader stays the same.
+            leader = record.Leader;
+            leaderEpoch++;
+        }
+
         partitions[record.PartitionId] = old with
         {
             Replicas = replicas,
-            Directories = ArrayInterner.Directories(record.Directories ?? (IReadOnlyList<Guid>)old.Directories, replicas.Length, partitions),
-            Isr = record.Isr is null ? old.Isr : ArrayInterner.Isr(record.Isr, replicas),
-            LeaderRecoveryState = record.LeaderRecoveryState < 0 ? old.LeaderRecoveryState : record.LeaderRecoveryState,
-            RemovingReplicas = record.RemovingReplicas is null ? old.RemovingReplicas : [.. record.RemovingReplicas],
-            AddingReplicas = record.AddingReplicas is null ? old.AddingReplicas : [.. record.AddingReplicas],
-            EligibleLeaderReplicas = record.EligibleLeaderReplicas is null ? old.EligibleLeaderReplicas : [.. record.EligibleLeaderReplicas],
-            LastKnownElr = record.LastKnownElr is null ? old.LastKnownElr : [.. record.LastKnownElr],
-            Leader = record.Leader == unchanged ? old.Leader : record.Leader,
-            LeaderEpoch = record.Leader == unchanged ? old.LeaderEpoch : old.LeaderEpoch + 1,
+            Directories = ArrayInterner.Directories(directories, replicas.Length, partitions),
+            Isr = isr,
+            LeaderRecoveryState = recoveryState,
+            RemovingReplicas = ReplaceIfSet(old.RemovingReplicas, record.RemovingReplicas),
+            AddingReplicas = ReplaceIfSet(old.AddingReplicas, record.AddingReplicas),
+            EligibleLeaderReplicas = ReplaceIfSet(old.EligibleLeaderReplicas, record.EligibleLeaderReplicas),
+            LastKnownElr = ReplaceIfSet(old.LastKnownElr, record.LastKnownElr),
+            Leader = leader,
+            LeaderEpoch = leaderEpoch,
             PartitionEpoch = old.PartitionEpoch + 1,
         };
     }
+
+    /// <summary>A change record has null for each list that stays as it is.</summary>
+    private static ImmutableArray<T> ReplaceIfSet<T>(ImmutableArray<T> current, List<T>? replacement) =>
+        replacement is null ? current : [.. replacement];
 
     private void Replay(RemoveTopicRecord record)
     {
@@ -278,7 +299,7 @@ public sealed class MetadataDelta(MetadataImage image)
             Fenced = Flag(record.Fenced, old.Fenced),
             InControlledShutdown = Flag(record.InControlledShutdown, old.InControlledShutdown),
             LogDirectories = record.LogDirs is { Count: > 0 } ? [.. record.LogDirs] : old.LogDirectories,
-            CordonedDirectories = record.CordonedLogDirs is null ? old.CordonedDirectories : [.. record.CordonedLogDirs],
+            CordonedDirectories = ReplaceIfSet(old.CordonedDirectories, record.CordonedLogDirs),
         };
     }
 }

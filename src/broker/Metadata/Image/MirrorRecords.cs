@@ -38,7 +38,11 @@ internal static class MirrorRecords
             var old = mirrors.GetValueOrDefault(name);
             var mirror = configs.TryGetValue(OfMirror(name), out var values) ? ReadMirror(name, values, old) : null;
             mirrors = mirror is null ? mirrors.Remove(name) : mirrors.SetItem(name, mirror);
-            stale.UnionWith(old?.IsPaused == mirror?.IsPaused ? [] : before.TopicsOf(name).Select(topic => topic.Id));
+            if (old?.IsPaused != mirror?.IsPaused)
+            {
+                // Topics inherit the pause of their mirror.
+                stale.UnionWith(before.TopicsOf(name).Select(topic => topic.Id));
+            }
         }
 
         foreach (var id in stale)
@@ -54,9 +58,12 @@ internal static class MirrorRecords
                 : epochs.Remove(id);
         }
 
-        return mirrors == before.ByName && topics == before.Topics && epochs == before.FirstEpochs
-            ? before
-            : new MirrorsImage(mirrors, topics) { FirstEpochs = epochs };
+        if (mirrors == before.ByName && topics == before.Topics && epochs == before.FirstEpochs)
+        {
+            return before;
+        }
+
+        return new MirrorsImage(mirrors, topics) { FirstEpochs = epochs };
     }
 
     public static bool IsOfMirrors(ConfigResource resource) => resource.Type == ConfigResourceType.Broker

@@ -78,9 +78,14 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     public long Append(int epoch, IReadOnlyList<IMessage> records)
     {
-        if (epoch != _epoch || _hasEnded)
+        if (epoch != _epoch)
         {
-            throw new NotControllerException(epoch == _epoch ? "The metadata log is closed." : $"The quorum is in epoch {_epoch}, not {epoch}.");
+            throw new NotControllerException($"The quorum is in epoch {_epoch}, not {epoch}.");
+        }
+
+        if (_hasEnded)
+        {
+            throw new NotControllerException("The metadata log is closed.");
         }
 
         var batch = MetadataRecords.ToBatch(records, _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds());
@@ -239,10 +244,13 @@ public sealed class LocalMetadataLog : IMetadataLog
             }
 
             current = header;
-            decided.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
-                ? decoded
-                : throw new InvalidDataException(
-                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
+            if (!MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded))
+            {
+                throw new InvalidDataException(
+                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read.");
+            }
+
+            decided.Add(decoded);
         });
         NotifyListener();
         _epoch = Math.Max(_epoch, _log.LeaderEpochs.Latest ?? 0);

@@ -133,7 +133,9 @@ internal sealed class MetadataHistory
     {
         var all = _snapshots.All();
         var wholeLog = Log.LogStartOffset == 0;
-        if (all.Count < (wholeLog ? 1 : 2) || !IsTooMuch(all, next: all[wholeLog ? 0 : 1]))
+        // The history starts at offset 0 or at the oldest snapshot. The snapshot after that becomes its new start.
+        var newStart = wholeLog ? 0 : 1;
+        if (all.Count <= newStart || !IsTooMuch(all, next: all[newStart]))
         {
             return false;
         }
@@ -143,7 +145,7 @@ internal sealed class MetadataHistory
             _snapshots.Delete(all[0]);
         }
 
-        Log.AdvanceLogStartOffset(all[wholeLog ? 0 : 1].EndOffset);
+        Log.AdvanceLogStartOffset(all[newStart].EndOffset);
         Log.DeleteFilesDue();
         MetadataEvents.HistoryDropped(_environment.Logger, Log.LogStartOffset);
         return true;

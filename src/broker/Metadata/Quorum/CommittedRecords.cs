@@ -24,10 +24,13 @@ internal static class CommittedRecords
         var reader = new RecordReader(batch[RecordBatchHeader.Size..]);
         while (reader.TryRead(out var record))
         {
-            records.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
-                ? decoded
-                : throw new InvalidDataException(
-                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
+            if (!MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded))
+            {
+                throw new InvalidDataException(
+                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read.");
+            }
+
+            records.Add(decoded);
         }
 
         if (reader.Failed)

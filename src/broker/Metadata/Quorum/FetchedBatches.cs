@@ -16,8 +16,9 @@ public static class FetchedBatches
         while (RecordBatchHeader.TryRead(bytes[wholeBytes..], out var header) == ErrorCode.None && header.SizeInBytes <= bytes.Length - wholeBytes)
         {
             var batch = bytes.Slice(wholeBytes, header.SizeInBytes);
-            if (header.BaseOffset != endOffset || header.LastOffsetDelta < 0 || header.LeaderEpoch < lastEpoch
-                || header.LeaderEpoch > leaderEpoch || RecordBatchHeader.ComputeCrc(batch) != header.Crc)
+            var continuesLog = header.BaseOffset == endOffset && header.LastOffsetDelta >= 0;
+            var hasValidEpoch = lastEpoch <= header.LeaderEpoch && header.LeaderEpoch <= leaderEpoch;
+            if (!continuesLog || !hasValidEpoch || RecordBatchHeader.ComputeCrc(batch) != header.Crc)
             {
                 return false;
             }

@@ -59,9 +59,15 @@ public sealed class LogOutline
     }
 
     /// <summary>What to remember, durably, before the log counts as flushed up to its end. During a repair, that is what was lost.</summary>
-    public LogExtent ExtentOf(ReplicaKey self) => Lost is { } lost && !lost.IsCoveredBy(LastEpoch, EndOffset)
-        ? lost
-        : new LogExtent(new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));
+    public LogExtent ExtentOf(ReplicaKey self)
+    {
+        if (Lost is { } lost && !lost.IsCoveredBy(LastEpoch, EndOffset))
+        {
+            return lost;
+        }
+
+        return new LogExtent(new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));
+    }
 
     /// <summary>Records that whole batches were appended to the log.</summary>
     public void Appended(ReadOnlySpan<byte> batches)
@@ -118,7 +124,13 @@ public sealed class LogOutline
         ForgetRepairedLoss();
     }
 
-    public void SnapshotWritten(SnapshotId snapshot) => Snapshot = Snapshot is { } newest && newest >= snapshot ? newest : snapshot;
+    public void SnapshotWritten(SnapshotId snapshot)
+    {
+        if (Snapshot is not { } newest || newest < snapshot)
+        {
+            Snapshot = snapshot;
+        }
+    }
 
     /// <summary>Records that the log was deleted below a snapshot that still exists.</summary>
     public void CutBelow(SnapshotId snapshot)

@@ -12,9 +12,22 @@ internal sealed record QuorumCheckpoint(ElectionState Election, LogExtent Log);
 /// it outlives that too.
 /// </summary>
 /// <remarks>
-/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. A slot, little-endian: CRC-32C of the
-/// rest u32, length of the rest i32, sequence i64, epoch i32, voted id i32 (-1: none), voted directory 16 bytes, last epoch i32, end offset i64,
-/// sole voter u8, count i32, and for each epoch i32 and start offset i64. One writer.
+/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. One writer.
+/// <code>
+/// A slot, little-endian:
+/// byte  type      field
+///  0    u32       CRC-32C from byte 8 on
+///  4    i32       length from byte 8 on
+///  8    i64       sequence
+/// 16    i32       epoch
+/// 20    i32       voted id, or -1
+/// 24    16 bytes  voted directory id
+/// 40    i32       the log's last epoch
+/// 44    i64       the log's end offset
+/// 52    u8        1 for a sole voter
+/// 53    i32       number of epochs
+/// 57    i32, i64  each epoch and its start offset
+/// </code>
 /// </remarks>
 public sealed class QuorumCheckpointFile(IDisk disk, string directory)
 {

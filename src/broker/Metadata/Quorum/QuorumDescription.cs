@@ -19,6 +19,7 @@ internal static class QuorumDescription
 
         // As in Kafka, a request that names anything besides the metadata partition gets an error for that partition too.
         var isForMetadata = request.Topics is [{ TopicName: QuorumMessages.Topic, Partitions: [{ PartitionIndex: 0 }] }];
+        List<DescribeQuorumResponse.Node> nodes = isForMetadata ? [.. status.Voters.All.Select(Of)] : [];
         return new DescribeQuorumResponse
         {
             Topics = [.. request.Topics.Select(topic => new DescribeQuorumResponse.TopicData
@@ -29,7 +30,7 @@ internal static class QuorumDescription
                         ? Of(status)
                         : new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition, ErrorMessage = null })],
             })],
-            Nodes = isForMetadata ? [.. status.Voters.All.Select(Of)] : [],
+            Nodes = nodes,
         };
     }
 
@@ -37,11 +38,16 @@ internal static class QuorumDescription
         new() { Topics = [new() { TopicName = QuorumMessages.Topic, Partitions = [new() { PartitionIndex = 0 }] }] };
 
     /// <summary>The replicas in a leader's response; null if the response is an error.</summary>
-    public static IReadOnlyList<ReplicaStatus>? ReplicasOf(DescribeQuorumResponse response) =>
-        response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } partition] }] }
-            ? [.. partition.CurrentVoters.Select(voter => Of(voter, isVoter: true)),
-                .. partition.Observers.Select(observer => Of(observer, isVoter: false))]
-            : null;
+    public static IReadOnlyList<ReplicaStatus>? ReplicasOf(DescribeQuorumResponse response)
+    {
+        if (response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } partition] }] })
+        {
+            return [.. partition.CurrentVoters.Select(voter => Of(voter, isVoter: true)),
+                .. partition.Observers.Select(observer => Of(observer, isVoter: false))];
+        }
+
+        return null;
+    }
 
     private static ReplicaStatus Of(DescribeQuorumResponse.ReplicaState replica, bool isVoter) => new(
         new ReplicaKey(replica.ReplicaId, replica.ReplicaDirectoryId), isVoter, replica.LogEndOffset,

@@ -47,7 +47,8 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     {
         if (!_replicas.TryGetValue(voter, out var replica))
         {
-            _replicas.Add(voter, replica = new Replica { LastFetchMs = sinceMs });
+            replica = new Replica { LastFetchMs = sinceMs };
+            _replicas.Add(voter, replica);
         }
 
         return replica;

@@ -298,12 +298,25 @@ public sealed class QuorumLog : IDisposable
     {
         var intact = 0;
         var next = from;
-        while (RecordBatchHeader.TryRead(bytes[intact..], out var header) == ErrorCode.None
-            && header.SizeInBytes <= bytes.Length - intact
-            && RecordBatchHeader.ComputeCrc(bytes.Slice(intact, header.SizeInBytes)) == header.Crc
-            && (header.BaseOffset == next || (intact == 0 && header.BaseOffset < from && BatchBeginsAt(header.NextOffset)))
-            && header.LeaderEpoch == (_log.LeaderEpochs.EpochOf(next) ?? header.LeaderEpoch))
+        while (RecordBatchHeader.TryRead(bytes[intact..], out var header) == ErrorCode.None)
         {
+            var isWhole = header.SizeInBytes <= bytes.Length - intact;
+            if (!isWhole || RecordBatchHeader.ComputeCrc(bytes.Slice(intact, header.SizeInBytes)) != header.Crc)
+            {
+                break;
+            }
+
+            var startsWithinBatch = intact == 0 && header.BaseOffset < from && BatchBeginsAt(header.NextOffset);
+            if (header.BaseOffset != next && !startsWithinBatch)
+            {
+                break;
+            }
+
+            if (_log.LeaderEpochs.EpochOf(next) is { } expectedEpoch && header.LeaderEpoch != expectedEpoch)
+            {
+                break;
+            }
+
             intact += header.SizeInBytes;
             next = header.NextOffset;
         }

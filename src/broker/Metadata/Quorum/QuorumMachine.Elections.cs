@@ -54,7 +54,13 @@ public sealed partial class QuorumMachine
 
     private long UnattachedDeadline()
     {
-        var deadline = MayBeCandidate ? (_log.Voters.Count == 1 ? _now : _roleEndsMs) : long.MaxValue;
+        var deadline = long.MaxValue;
+        if (MayBeCandidate)
+        {
+            // A sole voter has no other leader to wait for.
+            deadline = _log.Voters.Count == 1 ? _now : _roleEndsMs;
+        }
+
         return IsElectionStateDurable && _discovery.DueMs is { } due ? Math.Min(deadline, due) : deadline;
     }
 
@@ -204,6 +210,10 @@ public sealed partial class QuorumMachine
         return isMine ? ErrorCode.None : ErrorCode.InvalidVoterKey;
     }
 
+    /// <summary>Only a wrong cluster id fails a whole request. Other errors are reported for the partition.</summary>
+    private static ErrorCode ToTopLevelError(ErrorCode error) =>
+        error == ErrorCode.InconsistentClusterId ? error : ErrorCode.None;
+
     private bool TryGrant(VoteRequest.PartitionData asked)
     {
         var candidate = new ReplicaKey(asked.ReplicaId, asked.ReplicaDirectoryId);
@@ -230,7 +240,7 @@ public sealed partial class QuorumMachine
 
     private VoteResponse VoteResponseOf(ErrorCode error, bool granted) => new()
     {
-        ErrorCode = error is ErrorCode.InconsistentClusterId ? error : ErrorCode.None,
+        ErrorCode = ToTopLevelError(error),
         Topics = [new()
         {
             TopicName = QuorumMessages.Topic,
@@ -257,7 +267,8 @@ public sealed partial class QuorumMachine
 
         // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again would abort every election.
         var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-        var leader = result.VoteGranted ? null : PeerOf(result.LeaderId, said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port));
+        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+        var leader = result.VoteGranted ? null : PeerOf(result.LeaderId, reportedLeader);
         AdoptEpochAndLeader(result.LeaderEpoch, leader);
         var isCampaign = Role == (asked.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate) && asked.ReplicaEpoch == Epoch;
         if (!isCurrent || !isCampaign || result.ErrorCode != ErrorCode.None)

@@ -52,8 +52,18 @@ public sealed partial class QuorumMachine
     /// that case the follower fetches from its flushed offset, so that neither it nor the leader times out. Such a fetch returns
     /// records that the follower already has.
     /// </summary>
-    private long? FetchDueMs =>
-        LogIsFlushed ? _fetch.DueMs : _fetch.DueMs is { } due ? Math.Max(due, _lastContactMs + _settings.FetchMaxWaitMs) : null;
+    private long? FetchDueMs
+    {
+        get
+        {
+            if (_fetch.DueMs is not { } dueMs)
+            {
+                return null;
+            }
+
+            return LogIsFlushed ? dueMs : Math.Max(dueMs, _lastContactMs + _settings.FetchMaxWaitMs);
+        }
+    }
 
     private long FollowerDeadline()
     {
@@ -132,31 +142,40 @@ public sealed partial class QuorumMachine
 
         var leaderId = result.CurrentLeader.LeaderId;
         var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        AdoptEpochAndLeader(
-            result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, said is null ? null : new QuorumPeer(said.NodeId, said.Host, (ushort)said.Port)));
-        if (isCurrent && Role == QuorumRole.Follower && result.ErrorCode == ErrorCode.None
-            && result.CurrentLeader.LeaderEpoch == Epoch && leaderId == LeaderId)
+        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, (ushort)said.Port);
+        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
+        if (!isCurrent || result.ErrorCode != ErrorCode.None || !IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch))
         {
-            if (QuorumMessages.Partition((FetchRequest)sent.Request)!.FetchOffset < _log.EndOffset)
-            {
-                OnLeaderContact();
-                _fetch.NotBefore(_now);
-            }
-            else
-            {
-                Take(result);
-            }
+            return;
         }
+
+        var fetchOffset = QuorumMessages.Partition((FetchRequest)sent.Request)!.FetchOffset;
+        if (fetchOffset < _log.EndOffset)
+        {
+            // This fetch was sent during a flush, and returns records that the log already has.
+            OnLeaderContact();
+            _fetch.NotBefore(_now);
+            return;
+        }
+
+        Take(result);
     }
+
+    private bool IsFollowing(int leaderId, int epoch) => Role == QuorumRole.Follower && epoch == Epoch && leaderId == LeaderId;
 
     private void Take(FetchResponse.PartitionData response)
     {
-        var isOffer = response.SnapshotId.EndOffset >= 0;
-        if (isOffer)
+        if (response.SnapshotId.EndOffset >= 0)
         {
             TakeOffer(new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch));
+            OnLeaderContact();
+            // Pause: while the fetched snapshot is being stored, a repeated offer only shows that the leader is alive.
+            _fetch.NotBefore(_now + _settings.FetchMaxWaitMs);
+            return;
         }
-        else if (response.DivergingEpoch.Epoch >= 0)
+
+        var diverges = response.DivergingEpoch.Epoch >= 0;
+        if (diverges)
         {
             TruncateToCommonPoint(response.DivergingEpoch);
         }
@@ -166,21 +185,18 @@ public sealed partial class QuorumMachine
         }
 
         OnLeaderContact();
-        // Pause after a snapshot offer: while the fetched snapshot is being stored, a repeated offer only shows that the leader is alive.
-        _fetch.NotBefore(isOffer ? _now + _settings.FetchMaxWaitMs : _now);
-        if (isOffer)
+        _fetch.NotBefore(_now);
+        DropIncoming();
+        if (diverges)
         {
+            // The rest of the log may diverge too, so the leader's high watermark does not apply to it yet.
             return;
         }
 
-        DropIncoming();
-        if (response.DivergingEpoch.Epoch < 0)
+        MoveHighWatermark(Math.Min(response.HighWatermark, _log.EndOffset));
+        if (HighWatermark >= response.HighWatermark && HasCommittedInEpoch)
         {
-            MoveHighWatermark(Math.Min(response.HighWatermark, _log.EndOffset));
-            if (HighWatermark >= response.HighWatermark && HasCommittedInEpoch)
-            {
-                _caughtUpMs = _fetchSentMs;
-            }
+            _caughtUpMs = _fetchSentMs;
         }
     }
 
@@ -244,7 +260,7 @@ public sealed partial class QuorumMachine
 
         Respond(requestId, new BeginQuorumEpochResponse
         {
-            ErrorCode = error is ErrorCode.InconsistentClusterId ? error : ErrorCode.None,
+            ErrorCode = ToTopLevelError(error),
             Topics = [new()
             {
                 TopicName = QuorumMessages.Topic,
@@ -282,7 +298,7 @@ public sealed partial class QuorumMachine
 
         Respond(requestId, new EndQuorumEpochResponse
         {
-            ErrorCode = error is ErrorCode.InconsistentClusterId ? error : ErrorCode.None,
+            ErrorCode = ToTopLevelError(error),
             Topics = [new()
             {
                 TopicName = QuorumMessages.Topic,
@@ -292,7 +308,13 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>The leader's address to report to other replicas; this replica's own if it leads.</summary>
-    private QuorumPeer? LeaderAddress() => Role == QuorumRole.Leader
-        ? new QuorumPeer(_self.Key.Id, _self.Endpoints[0].Host, _self.Endpoints[0].Port)
-        : _leader;
+    private QuorumPeer? LeaderAddress()
+    {
+        if (Role == QuorumRole.Leader)
+        {
+            return new QuorumPeer(_self.Key.Id, _self.Endpoints[0].Host, _self.Endpoints[0].Port);
+        }
+
+        return _leader;
+    }
 }

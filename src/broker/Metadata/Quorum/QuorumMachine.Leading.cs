@@ -38,9 +38,13 @@ public sealed partial class QuorumMachine
 
         var isVoter = _log.Voters.Contains(key);
         var replica = _leadership!.Find(key);
-        return replica is { HasFetched: true }
-            ? new ReplicaStatus(key, isVoter, replica.HasAcknowledged ? replica.FetchOffset : -1, replica.LastFetchMs, replica.LastCaughtUpMs ?? -1)
-            : new ReplicaStatus(key, isVoter, -1, -1, -1);
+        if (replica is not { HasFetched: true })
+        {
+            return new ReplicaStatus(key, isVoter, -1, -1, -1);
+        }
+
+        var logEndOffset = replica.HasAcknowledged ? replica.FetchOffset : -1;
+        return new ReplicaStatus(key, isVoter, logEndOffset, replica.LastFetchMs, replica.LastCaughtUpMs ?? -1);
     }
 
     private void EnterLeader()
@@ -135,7 +139,8 @@ public sealed partial class QuorumMachine
         if (response is { ErrorCode: ErrorCode.None } && QuorumMessages.Partition(response) is { } result)
         {
             var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-            AdoptEpochAndLeader(result.LeaderEpoch, PeerOf(result.LeaderId, said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port)));
+            QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+            AdoptEpochAndLeader(result.LeaderEpoch, PeerOf(result.LeaderId, reportedLeader));
         }
     }
 
@@ -148,10 +153,15 @@ public sealed partial class QuorumMachine
         }
 
         var rejected = FetchError(request.ClusterId, request.ReplicaState.ReplicaId, asked.CurrentLeaderEpoch);
-        if ((rejected ?? (asked.FetchOffset < 0 ? ErrorCode.InvalidRequest : null)) is { } error)
+        if (rejected is null && asked.FetchOffset < 0)
+        {
+            rejected = ErrorCode.InvalidRequest;
+        }
+
+        if (rejected is { } error)
         {
             var rejection = FetchResponseOf(error);
-            rejection.ErrorCode = error is ErrorCode.InconsistentClusterId ? error : ErrorCode.None;
+            rejection.ErrorCode = ToTopLevelError(error);
             Respond(requestId, rejection);
             return;
         }
@@ -160,8 +170,14 @@ public sealed partial class QuorumMachine
         var isOutOfReach = _log.IsOutOfReach(asked.LastFetchedEpoch, asked.FetchOffset);
         var end = _log.EndOf(asked.LastFetchedEpoch);
         var diverges = isOutOfReach || end.Epoch != asked.LastFetchedEpoch || end.EndOffset < asked.FetchOffset;
-        var isKnown = replica.Id >= 0 && _leadership!.Fetched(
-            replica, _log.Voters.Contains(replica), diverges ? null : asked.FetchOffset, _log.EndOffset, _now, _settings.MaxReplicas);
+        var isKnown = false;
+        if (replica.Id >= 0)
+        {
+            long? ackedOffset = diverges ? null : asked.FetchOffset;
+            isKnown = _leadership!.Fetched(
+                replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
+        }
+
         if (diverges)
         {
             Respond(requestId, isOutOfReach ? Offer(_log.Snapshot!.Value) : Diverging(end));
@@ -194,11 +210,18 @@ public sealed partial class QuorumMachine
             return ErrorCode.InconsistentClusterId;
         }
 
+        if (leaderEpoch > Epoch)
+        {
+            return ErrorCode.UnknownLeaderEpoch;
+        }
+
         // A fetch with this replica's own id is refused: it can only come from this node with a former, lost disk.
-        return leaderEpoch > Epoch ? ErrorCode.UnknownLeaderEpoch
-            : Role != QuorumRole.Leader || replicaId == _self.Key.Id ? ErrorCode.NotLeaderOrFollower
-            : leaderEpoch >= 0 && leaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch
-            : null;
+        if (Role != QuorumRole.Leader || replicaId == _self.Key.Id)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        return leaderEpoch >= 0 && leaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : null;
     }
 
     private void ServeOrPark(ParkedFetch fetch)
@@ -248,23 +271,22 @@ public sealed partial class QuorumMachine
             : new QuorumOutput.Respond(fetch.RequestId, response));
     }
 
-    private FetchResponse FetchResponseOf(ErrorCode error) => new()
+    private FetchResponse FetchResponseOf(ErrorCode error)
     {
-        Responses = [new()
+        var partition = new FetchResponse.PartitionData
         {
-            Topic = QuorumMessages.Topic,
-            TopicId = QuorumMessages.TopicId,
-            Partitions = [new()
-            {
-                ErrorCode = error,
-                HighWatermark = error == ErrorCode.None ? HighWatermark : -1,
-                LogStartOffset = _log.StartOffset,
-                CurrentLeader = new() { LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch },
-                Records = Records.Empty,
-            }],
-        }],
-        NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
-    };
+            ErrorCode = error,
+            HighWatermark = error == ErrorCode.None ? HighWatermark : -1,
+            LogStartOffset = _log.StartOffset,
+            CurrentLeader = new() { LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch },
+            Records = Records.Empty,
+        };
+        return new FetchResponse
+        {
+            Responses = [new() { Topic = QuorumMessages.Topic, TopicId = QuorumMessages.TopicId, Partitions = [partition] }],
+            NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+        };
+    }
 
     /// <summary>Commits the records that a majority of the voters has flushed, once they include a record of the leader's own epoch.</summary>
     /// <remarks>
@@ -327,8 +349,9 @@ public sealed partial class QuorumMachine
         _endings.Clear();
         foreach (var voter in voters)
         {
-            Send(_endings[voter.Key] = new RequestSlot(), voter.Peer,
-                QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
+            var slot = new RequestSlot();
+            _endings[voter.Key] = slot;
+            Send(slot, voter.Peer, QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
         }
     }
 

@@ -150,9 +150,9 @@ public sealed partial class QuorumMachine
 
         var leaderId = result.CurrentLeader.LeaderId;
         var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        AdoptEpochAndLeader(
-            result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port)));
-        if (isCurrent && Role == QuorumRole.Follower && result.CurrentLeader.LeaderEpoch == Epoch && leaderId == LeaderId && WantsPieces)
+        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
+        if (isCurrent && IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch) && WantsPieces)
         {
             TakePiece(result);
         }
@@ -194,7 +194,7 @@ public sealed partial class QuorumMachine
         var response = PieceResponseOf(error ?? ErrorCode.None, asked);
         if (error is not null)
         {
-            response.ErrorCode = error is ErrorCode.InconsistentClusterId ? ErrorCode.InconsistentClusterId : ErrorCode.None;
+            response.ErrorCode = ToTopLevelError(error.Value);
             Respond(requestId, response);
             return;
         }

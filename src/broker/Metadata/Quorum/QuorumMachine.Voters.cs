@@ -37,10 +37,7 @@ public sealed partial class QuorumMachine
         var error = RequestError(request.ClusterId);
         if (error == ErrorCode.None)
         {
-            error = newcomer is null ? ErrorCode.InvalidRequest
-                : !MayChange ? ErrorCode.RequestTimedOut
-                : _log.Voters.Find(request.VoterId) is not null ? ErrorCode.DuplicateVoter
-                : ErrorCode.None;
+            error = ValidateAddVoter(newcomer);
         }
 
         if (error != ErrorCode.None)
@@ -51,6 +48,21 @@ public sealed partial class QuorumMachine
 
         var waitMs = Math.Clamp(request.TimeoutMs, 0, _settings.VoterChangeMaxMs);
         _voterChange = new VoterChange(requestId, newcomer, _now + waitMs, request.AckWhenCommitted, AddResponseOf);
+    }
+
+    private ErrorCode ValidateAddVoter(Voter? newcomer)
+    {
+        if (newcomer is null)
+        {
+            return ErrorCode.InvalidRequest;
+        }
+
+        if (!MayChange)
+        {
+            return ErrorCode.RequestTimedOut;
+        }
+
+        return _log.Voters.Find(newcomer.Key.Id) is null ? ErrorCode.None : ErrorCode.DuplicateVoter;
     }
 
     /// <summary>The voter to add. Null if the request is incomplete, or has no endpoint with the same listener name as this replica's.</summary>
@@ -70,10 +82,7 @@ public sealed partial class QuorumMachine
         var error = RequestError(request.ClusterId);
         if (error == ErrorCode.None)
         {
-            error = key.Id < 0 || key.DirectoryId == Guid.Empty ? ErrorCode.InvalidRequest
-                : !MayChange ? ErrorCode.RequestTimedOut
-                : !_log.Voters.Contains(key) || _log.Voters.Count == 1 ? ErrorCode.VoterNotFound
-                : ErrorCode.None;
+            error = ValidateRemoveVoter(key);
         }
 
         if (error != ErrorCode.None)
@@ -86,6 +95,22 @@ public sealed partial class QuorumMachine
         AppendVoters(_log.Voters.Without(request.VoterId));
     }
 
+    private ErrorCode ValidateRemoveVoter(ReplicaKey key)
+    {
+        if (key.Id < 0 || key.DirectoryId == Guid.Empty)
+        {
+            return ErrorCode.InvalidRequest;
+        }
+
+        if (!MayChange)
+        {
+            return ErrorCode.RequestTimedOut;
+        }
+
+        var isRemovable = _log.Voters.Contains(key) && _log.Voters.Count > 1;
+        return isRemovable ? ErrorCode.None : ErrorCode.VoterNotFound;
+    }
+
     private void OnUpdateVoter(long requestId, UpdateRaftVoterRequest request)
     {
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
@@ -94,11 +119,7 @@ public sealed partial class QuorumMachine
         var error = RequestError(request.ClusterId);
         if (error == ErrorCode.None)
         {
-            error = !MayChange ? ErrorCode.RequestTimedOut
-                : request.CurrentLeaderEpoch != Epoch ? ErrorCode.FencedLeaderEpoch
-                : endpoints.IsEmpty ? ErrorCode.InvalidRequest
-                : _log.Voters.Contains(key) ? ErrorCode.None
-                : ErrorCode.VoterNotFound;
+            error = ValidateUpdateVoter(key, endpoints, request.CurrentLeaderEpoch);
         }
 
         if (error != ErrorCode.None || _log.Voters.Find(key.Id)!.HasEndpoints(endpoints))
@@ -109,6 +130,26 @@ public sealed partial class QuorumMachine
 
         _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, UpdateResponseOf);
         AppendVoters(_log.Voters.With(new Voter(key, endpoints)));
+    }
+
+    private ErrorCode ValidateUpdateVoter(ReplicaKey key, ImmutableArray<QuorumEndpoint> endpoints, int leaderEpoch)
+    {
+        if (!MayChange)
+        {
+            return ErrorCode.RequestTimedOut;
+        }
+
+        if (leaderEpoch != Epoch)
+        {
+            return ErrorCode.FencedLeaderEpoch;
+        }
+
+        if (endpoints.IsEmpty)
+        {
+            return ErrorCode.InvalidRequest;
+        }
+
+        return _log.Voters.Contains(key) ? ErrorCode.None : ErrorCode.VoterNotFound;
     }
 
     private UpdateRaftVoterResponse UpdateResponseOf(ErrorCode error, string? message)
@@ -171,10 +212,15 @@ public sealed partial class QuorumMachine
     private static RemoveRaftVoterResponse RemoveResponseOf(ErrorCode error, string? message) =>
         new() { ErrorCode = error, ErrorMessage = message ?? Describe(error) };
 
-    private ErrorCode RequestError(string? clusterId) =>
-        clusterId is not null && clusterId != _self.ClusterId ? ErrorCode.InconsistentClusterId
-        : Role != QuorumRole.Leader ? ErrorCode.NotLeaderOrFollower
-        : ErrorCode.None;
+    private ErrorCode RequestError(string? clusterId)
+    {
+        if (clusterId is not null && clusterId != _self.ClusterId)
+        {
+            return ErrorCode.InconsistentClusterId;
+        }
+
+        return Role == QuorumRole.Leader ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
+    }
 
     /// <summary>Whether this leader knows all earlier voter changes, and none is pending.</summary>
     private bool MayChange => HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;

@@ -30,8 +30,14 @@ public abstract record QuorumOutput
         public FetchSnapshotResponse Fill(long? size, byte[] piece)
         {
             var partition = Response.Topics[0].Partitions[0];
-            partition.ErrorCode = size is null ? ErrorCode.SnapshotNotFound : piece.Length == 0 ? ErrorCode.PositionOutOfRange : ErrorCode.None;
-            (partition.Size, partition.UnalignedRecords) = (size ?? 0, new Records(piece));
+            partition.ErrorCode = (size, piece) switch
+            {
+                (null, _) => ErrorCode.SnapshotNotFound,
+                (_, []) => ErrorCode.PositionOutOfRange,
+                _ => ErrorCode.None,
+            };
+            partition.Size = size ?? 0;
+            partition.UnalignedRecords = new Records(piece);
             return Response;
         }
     }

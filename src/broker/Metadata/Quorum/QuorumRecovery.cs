@@ -92,10 +92,13 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     private ElectionState RestoreElection(ElectionState promised)
     {
         var file = new QuorumStateFile(_disk, folder);
-        if (file.TryRead() is { } stored
-            && (stored.Epoch > promised.Epoch || (stored.Epoch == promised.Epoch && (promised.Voted ?? stored.Voted) == stored.Voted)))
+        if (file.TryRead() is { } stored)
         {
-            return stored;
+            var keepsVote = stored.Epoch == promised.Epoch && (promised.Voted is null || promised.Voted == stored.Voted);
+            if (stored.Epoch > promised.Epoch || keepsVote)
+            {
+                return stored;
+            }
         }
 
         QuorumEvents.FileRestored(environment.Logger, Path.Combine(folder, QuorumStateFile.FileName));

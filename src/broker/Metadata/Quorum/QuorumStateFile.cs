@@ -74,7 +74,8 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
 
         var leader = Number("leaderId");
         var voted = Number("votedId");
-        return new ElectionState(
-            Number("leaderEpoch"), leader == None ? null : leader, voted == None ? null : new ReplicaKey(voted, directoryId));
+        int? leaderId = leader == None ? null : leader;
+        ReplicaKey? vote = voted == None ? null : new ReplicaKey(voted, directoryId);
+        return new ElectionState(Number("leaderEpoch"), leaderId, vote);
     }
 }

@@ -39,7 +39,11 @@ internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset,
                 return scan with { Problem = "no whole batch" };
             }
 
-            buffer = buffer.Length < header.SizeInBytes ? new byte[header.SizeInBytes] : buffer;
+            if (buffer.Length < header.SizeInBytes)
+            {
+                buffer = new byte[header.SizeInBytes];
+            }
+
             var batch = buffer.AsSpan(0, header.SizeInBytes);
             if (file.Read(scan.IntactBytes, batch) < batch.Length || RecordBatchHeader.ComputeCrc(batch) != header.Crc)
             {

@@ -13,7 +13,8 @@ internal sealed class VoteTally
     {
         if (!_slots.TryGetValue(voter, out var slot))
         {
-            _slots.Add(voter, slot = new RequestSlot());
+            slot = new RequestSlot();
+            _slots.Add(voter, slot);
         }
 
         return slot;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Milena.Metadata.Image;
 using Milena.Protocol;
 
@@ -74,7 +75,7 @@ public static class ImageRecords
             MaxSupportedVersion = feature.Max,
         })],
         LogDirs = [.. broker.LogDirectories],
-        CordonedLogDirs = broker.CordonedDirectories.IsEmpty ? null : [.. broker.CordonedDirectories],
+        CordonedLogDirs = NullIfEmpty(broker.CordonedDirectories),
         Rack = broker.Rack,
         Fenced = broker.Fenced,
         InControlledShutdown = broker.InControlledShutdown,
@@ -89,11 +90,13 @@ public static class ImageRecords
         Isr = [.. partition.Isr],
         RemovingReplicas = [.. partition.RemovingReplicas],
         AddingReplicas = [.. partition.AddingReplicas],
-        EligibleLeaderReplicas = partition.EligibleLeaderReplicas.IsEmpty ? null : [.. partition.EligibleLeaderReplicas],
-        LastKnownElr = partition.LastKnownElr.IsEmpty ? null : [.. partition.LastKnownElr],
+        EligibleLeaderReplicas = NullIfEmpty(partition.EligibleLeaderReplicas),
+        LastKnownElr = NullIfEmpty(partition.LastKnownElr),
         Leader = partition.Leader,
         LeaderRecoveryState = partition.LeaderRecoveryState,
         LeaderEpoch = partition.LeaderEpoch,
         PartitionEpoch = partition.PartitionEpoch,
     };
+
+    private static List<T>? NullIfEmpty<T>(ImmutableArray<T> items) => items.IsEmpty ? null : [.. items];
 }

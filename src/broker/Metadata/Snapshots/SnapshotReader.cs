@@ -42,7 +42,13 @@ public sealed class SnapshotReader
                 return false;
             }
 
-            if ((reader.Take(header, batch) ?? (header.LeaderEpoch == id.Epoch ? null : "is of another epoch than the name says")) is { } wrong)
+            var wrong = reader.Take(header, batch);
+            if (wrong is null && header.LeaderEpoch != id.Epoch)
+            {
+                wrong = "is of another epoch than the name says";
+            }
+
+            if (wrong is not null)
             {
                 problem = $"The batch at byte {position} {wrong}.";
                 return false;
@@ -51,9 +57,15 @@ public sealed class SnapshotReader
             position += batch.Length;
         }
 
-        problem = reader._finished ? "" : "It has no footer: it was not written to its end.";
-        snapshot = reader._finished ? new Snapshot(id, reader._timestampMs!.Value, reader._records, reader._voters) : null;
-        return reader._finished;
+        if (!reader._finished)
+        {
+            problem = "It has no footer: it was not written to its end.";
+            return false;
+        }
+
+        problem = "";
+        snapshot = new Snapshot(id, reader._timestampMs!.Value, reader._records, reader._voters);
+        return true;
     }
 
     /// <summary>The time of the last record that a snapshot contains, from its header alone; null when that is damaged.</summary>
@@ -123,7 +135,8 @@ public sealed class SnapshotReader
         var reader = new RecordReader(section);
         while (reader.TryRead(out var record))
         {
-            if ((header.IsControl ? TakeControl(record) : TakeData(record)) is { } wrong)
+            var wrong = header.IsControl ? TakeControl(record) : TakeData(record);
+            if (wrong is not null)
             {
                 return wrong;
             }
@@ -135,12 +148,14 @@ public sealed class SnapshotReader
     private string? TakeControl(in RecordView record)
     {
         var type = SnapshotBatches.TypeOf(record.Key);
-        if (_timestampMs is null != (type == ControlRecordType.SnapshotHeader))
+        var isFirstRecord = _timestampMs is null;
+        var isHeader = type == ControlRecordType.SnapshotHeader;
+        if (isFirstRecord != isHeader)
         {
             return "holds a header that is not the first record, or a first record that is not the header";
         }
 
-        if (type == ControlRecordType.SnapshotHeader)
+        if (isHeader)
         {
             var reader = new ProtocolReader(record.Value.ToArray());
             if (!SnapshotHeaderRecord.TryRead(ref reader, SnapshotHeaderRecord.HighestVersion, out var header))
@@ -167,10 +182,13 @@ public sealed class SnapshotReader
             return "stands before the header";
         }
 
-        _records.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
-            ? decoded
-            : throw new InvalidDataException(
-                "The snapshot is intact, and holds a record that this version cannot read: it was written by a later one."));
+        if (!MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded))
+        {
+            throw new InvalidDataException(
+                "The snapshot is intact, and holds a record that this version cannot read: it was written by a later one.");
+        }
+
+        _records.Add(decoded);
         return null;
     }
 }

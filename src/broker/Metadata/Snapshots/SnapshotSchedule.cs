@@ -14,9 +14,16 @@ public sealed class SnapshotSchedule(long maxBytes, TimeSpan maxInterval, DateTi
     private DateTimeOffset _notBefore = start;
 
     /// <param name="bytesSinceSnapshot">Bytes of committed records that the newest snapshot does not contain.</param>
-    public bool IsDue(DateTimeOffset now, long bytesSinceSnapshot) =>
-        now >= _notBefore && bytesSinceSnapshot > 0
-        && (bytesSinceSnapshot >= maxBytes || (maxInterval > TimeSpan.Zero && now - _last >= maxInterval));
+    public bool IsDue(DateTimeOffset now, long bytesSinceSnapshot)
+    {
+        if (now < _notBefore || bytesSinceSnapshot <= 0)
+        {
+            return false;
+        }
+
+        var hasIntervalPassed = maxInterval > TimeSpan.Zero && now - _last >= maxInterval;
+        return bytesSinceSnapshot >= maxBytes || hasIntervalPassed;
+    }
 
     public void Written(DateTimeOffset now) => _last = _notBefore = now;
 

@@ -72,7 +72,9 @@ public static class BalancePlanner
         {
             // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the list.
             var kept = staying.Count - going;
-            var next = staying.Take(kept > 0 ? kept : going).MinBy(broker => map.Preferred[broker] - (broker == place.Replicas[0] ? 1 : 0));
+            var candidates = staying.Take(kept > 0 ? kept : going);
+            // This partition is already counted for its first replica, and must not count against it.
+            var next = candidates.MinBy(broker => map.Preferred[broker] - (broker == place.Replicas[0] ? 1 : 0));
             map.Prefer(place, Array.IndexOf(place.Replicas, next));
         }
     }
@@ -92,7 +94,9 @@ public static class BalancePlanner
             }
 
             var isNewRack = needsRack && !map.IsOnRackOf(replicas, broker);
-            if (best < 0 || (isNewRack && !bestIsNewRack) || (isNewRack == bestIsNewRack && map.Held[broker] < map.Held[best]))
+            var improvesRackSpread = isNewRack && !bestIsNewRack;
+            var isEmptier = best >= 0 && isNewRack == bestIsNewRack && map.Held[broker] < map.Held[best];
+            if (best < 0 || improvesRackSpread || isEmptier)
             {
                 best = broker;
                 bestIsNewRack = isNewRack;
@@ -109,7 +113,7 @@ public static class BalancePlanner
     {
         var lists = ListsOfTargets(map);
         // For each giver and taker: how far the giver's partitions have been searched.
-        var looked = new Dictionary<(int PickSource, int PickTarget), int>();
+        var looked = new Dictionary<(int Source, int Target), int>();
         var open = map.Targets.ToList();
         var moved = false;
         while (open.Count > 0)

@@ -107,7 +107,10 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             if (TryBegin(image, changes, goal, move) is { } record)
             {
                 records.Add(record);
-                free -= move.Copies ? 1 : 0;
+                if (move.Copies)
+                {
+                    free--;
+                }
             }
         }
 
@@ -125,19 +128,23 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         if (plan.IsEmpty)
         {
             _nextPlan = now + PlanPause;
-            _evened = goal.Even ? _cluster : _evened;
+            if (goal.Even)
+            {
+                _evened = _cluster;
+            }
         }
     }
 
     /// <returns>Null if the partition has changed since the move was planned.</returns>
     private PartitionChangeRecord? TryBegin(MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
     {
-        if (image.FindTopic(move.TopicId) is not { } topic
-            || topic.Find(move.Partition) is not { } partition
-            || !partition.Replicas.SequenceEqual(move.From)
-            || Reassignment.IsInProgress(partition)
-            || partition.Leader == PartitionRegistration.NoLeader
-            || goal.IsHeld(move.TopicId, move.Partition))
+        if (image.FindTopic(move.TopicId) is not { } topic || topic.Find(move.Partition) is not { } partition)
+        {
+            return null;
+        }
+
+        var isAsPlanned = partition.Replicas.SequenceEqual(move.From) && !Reassignment.IsInProgress(partition);
+        if (!isAsPlanned || partition.Leader == PartitionRegistration.NoLeader || goal.IsHeld(move.TopicId, move.Partition))
         {
             return null;
         }
@@ -164,8 +171,16 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var adding = topic.Partitions[index].AddingReplicas;
-                count += !adding.IsEmpty
-                    && (adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced) || _own.Has(topic.Id, index)) ? 1 : 0;
+                if (adding.IsEmpty)
+                {
+                    continue;
+                }
+
+                var isCopying = adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced);
+                if (isCopying || _own.Has(topic.Id, index))
+                {
+                    count++;
+                }
             }
         }
 

@@ -78,9 +78,15 @@ internal sealed class BalancerMoves
             return true;
         }
 
-        var since = own.Adding.Any(id => image.Brokers[id].Fenced) ? own.AwaySince ?? now : (TimeSpan?)null;
-        _moves[key] = own with { AwaySince = since };
-        return now - since >= Timeout;
+        if (!own.Adding.Any(id => image.Brokers[id].Fenced))
+        {
+            _moves[key] = own with { AwaySince = null };
+            return false;
+        }
+
+        var fencedSince = own.AwaySince ?? now;
+        _moves[key] = own with { AwaySince = fencedSince };
+        return now - fencedSince >= Timeout;
     }
 
     private static bool IsActive(PartitionRegistration partition, Own own) =>

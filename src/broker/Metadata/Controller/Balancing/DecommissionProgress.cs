@@ -20,19 +20,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
     private int Waiting => Replicas - Moving - Homeless - Leaderless;
 
     /// <summary>Why replicas remain, one sentence per reason. Empty only if the broker is empty.</summary>
-    public ImmutableArray<string> Reasons =>
-    [
-        .. Moving > 0 ? [$"{Moving} partitions are on their way to other brokers"] : Array.Empty<string>(),
-        .. Waiting > 0
-            ? [$"{Waiting} partitions wait until the controller moves them: {AtOnce} at a time, "
-            + $"and not for {BalancerMoves.Respect.TotalMinutes} minutes after somebody called their move off"]
-            : Array.Empty<string>(),
-        .. Homeless > 0
-            ? [$"{Homeless} partitions have a replica on each of the {Targets} brokers that can take one: "
-            + "add a broker, or lower their replication factor"]
-            : Array.Empty<string>(),
-        .. Leaderless > 0 ? [$"{Leaderless} partitions have no leader to copy from"] : Array.Empty<string>(),
-    ];
+    public ImmutableArray<string> Reasons => [.. DescribeReasons()];
 
     /// <summary>The progress of each decommissioned broker, ordered by broker id.</summary>
     public static ImmutableArray<DecommissionProgress> Of(MetadataImage image)
@@ -66,10 +54,43 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
     private DecommissionProgress And(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> takers)
     {
         var counted = this with { Replicas = Replicas + 1 };
-        return Reassignment.IsInProgress(partition) ? counted with { Moving = Moving + 1 }
-            : partition.Leader == PartitionRegistration.NoLeader ? counted with { Leaderless = Leaderless + 1 }
-            : partition.Replicas.Count(leaving.Contains) > takers.Count - partition.Replicas.Count(takers.Contains)
-                ? counted with { Homeless = Homeless + 1 }
-            : counted;
+        if (Reassignment.IsInProgress(partition))
+        {
+            return counted with { Moving = Moving + 1 };
+        }
+
+        if (partition.Leader == PartitionRegistration.NoLeader)
+        {
+            return counted with { Leaderless = Leaderless + 1 };
+        }
+
+        var replicasToMove = partition.Replicas.Count(leaving.Contains);
+        var freeTargets = takers.Count - partition.Replicas.Count(takers.Contains);
+        return replicasToMove > freeTargets ? counted with { Homeless = Homeless + 1 } : counted;
+    }
+
+    private IEnumerable<string> DescribeReasons()
+    {
+        if (Moving > 0)
+        {
+            yield return $"{Moving} partitions are on their way to other brokers";
+        }
+
+        if (Waiting > 0)
+        {
+            yield return $"{Waiting} partitions wait until the controller moves them: {AtOnce} at a time, "
+                + $"and not for {BalancerMoves.Respect.TotalMinutes} minutes after somebody called their move off";
+        }
+
+        if (Homeless > 0)
+        {
+            yield return $"{Homeless} partitions have a replica on each of the {Targets} brokers that can take one: "
+                + "add a broker, or lower their replication factor";
+        }
+
+        if (Leaderless > 0)
+        {
+            yield return $"{Leaderless} partitions have no leader to copy from";
+        }
     }
 }

@@ -21,10 +21,20 @@ internal static class LeaderDrain
             for (var index = 0; index < topic.Partitions.Length && records.Count < max; index++)
             {
                 var partition = topic.Partitions[index];
-                if ((leaving.Contains(partition.Replicas[0]) || leaving.Contains(partition.Leader))
-                    && !Reassignment.IsInProgress(partition)
-                    && partition.Isr.Any(id => !leaving.Contains(id) && MayLead(image, partition, id))
-                    && changes.Move(topic, index, partition, Reassignment.Begin(partition, StayingFirst(partition, leaving))) is { } record)
+                var needsHandover = leaving.Contains(partition.Replicas[0]) || leaving.Contains(partition.Leader);
+                if (!needsHandover || Reassignment.IsInProgress(partition))
+                {
+                    continue;
+                }
+
+                var hasSuccessor = partition.Isr.Any(id => !leaving.Contains(id) && MayLead(image, partition, id));
+                if (!hasSuccessor)
+                {
+                    continue;
+                }
+
+                var reordered = Reassignment.Begin(partition, StayingFirst(partition, leaving));
+                if (changes.Move(topic, index, partition, reordered) is { } record)
                 {
                     records.Add(record);
                 }

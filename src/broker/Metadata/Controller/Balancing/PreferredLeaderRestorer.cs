@@ -95,10 +95,8 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             var earlier = _stays.GetValueOrDefault(broker.Id);
             if (earlier is not { IsHere: true })
             {
-                _stays[broker.Id] = new Stay(broker.Id, broker.Epoch, now, earlier is { WasShort: true } ? Shorter(earlier.Wait * 2, maxWait) : wait)
-                {
-                    IsSeenToCome = _hasChecked
-                };
+                var delay = earlier is { WasShort: true } ? Shorter(earlier.Wait * 2, maxWait) : wait;
+                _stays[broker.Id] = new Stay(broker.Id, broker.Epoch, now, delay) { IsSeenToCome = _hasChecked };
             }
         }
 

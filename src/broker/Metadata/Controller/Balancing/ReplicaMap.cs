@@ -76,7 +76,10 @@ internal sealed class ReplicaMap
         var spread = 0;
         for (var at = 0; at < replicas.Length; at++)
         {
-            spread += _racks[replicas[at]] != NoRack && !IsOnRackOf(replicas[..at], replicas[at]) ? 1 : 0;
+            if (_racks[replicas[at]] != NoRack && !IsOnRackOf(replicas[..at], replicas[at]))
+            {
+                spread++;
+            }
         }
 
         return spread;
@@ -127,7 +130,18 @@ internal sealed class ReplicaMap
         var changed = Partitions
             .Select(place => place.To([.. place.Replicas.Select(broker => _ids[broker])]))
             .Where(move => !move.To.AsSpan().SequenceEqual(move.From.AsSpan()));
-        return [.. changed.OrderBy(move => !move.Copies ? 2 : move.From.Any(id => IsLeaving[_ids.BinarySearch(id)]) ? 0 : 1)];
+        return [.. changed.OrderBy(RankByUrgency)];
+    }
+
+    private int RankByUrgency(PartitionMove move)
+    {
+        if (!move.Copies)
+        {
+            return 2;
+        }
+
+        var drainsLeavingBroker = move.From.Any(id => IsLeaving[_ids.BinarySearch(id)]);
+        return drainsLeavingBroker ? 0 : 1;
     }
 
     private static IEnumerable<int> Holders(MetadataImage image) =>

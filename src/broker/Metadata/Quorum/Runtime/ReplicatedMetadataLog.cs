@@ -180,7 +180,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             long? offset = null;
             Do(machine =>
             {
-                if ((offset = machine.Append(epoch, batch, NowMs)) is not null)
+                offset = machine.Append(epoch, batch, NowMs);
+                if (offset is not null)
                 {
                     _uncommitted.Enqueue((machine.Log.EndOffset, _environment.Clock.GetTimestamp()));
                 }
@@ -410,7 +411,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     {
         if ((_loggedRole, _loggedEpoch) != (_machine.Role, _machine.Epoch))
         {
-            (_loggedRole, _loggedEpoch) = (_machine.Role, _machine.Epoch);
+            _loggedRole = _machine.Role;
+            _loggedEpoch = _machine.Epoch;
             QuorumEvents.RoleChanged(
                 _environment.Logger, _configuration.Self.Key, _machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.EndOffset);
         }
