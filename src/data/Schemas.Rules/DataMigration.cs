@@ -52,10 +52,15 @@ public sealed class DataMigration
     }
 
     /// <summary>Protobuf only: the indexes of the data's message type in the target version's file.</summary>
-    internal IReadOnlyList<int>? IndexesAfter(IReadOnlyList<int>? messageIndexes) =>
-        (_writer.Schema, _reader.Schema) is (ProtobufSchema before, ProtobufSchema after)
-            ? after.IndexesOf(before.ShapeOf(messageIndexes).Name) ?? messageIndexes
-            : messageIndexes;
+    internal IReadOnlyList<int>? IndexesAfter(IReadOnlyList<int>? messageIndexes)
+    {
+        if ((_writer.Schema, _reader.Schema) is (ProtobufSchema before, ProtobufSchema after))
+        {
+            return after.IndexesOf(before.ShapeOf(messageIndexes).Name) ?? messageIndexes;
+        }
+
+        return messageIndexes;
+    }
 
     /// <summary>Brings data to the target version.</summary>
     /// <param name="messageIndexes">Protobuf only: the indexes of the message type in the schema's file.</param>

@@ -39,10 +39,15 @@ public sealed class DataRules
     /// <summary>Gets the rules of a schema. They are cached, so this may be called for every record.</summary>
     /// <param name="mode"><see cref="RuleMode.Write"/> or <see cref="RuleMode.Read"/>.</param>
     /// <returns>Null if there are no rules to run, as for most schemas. The data is then used as it is.</returns>
-    public static DataRules? Of(RegisteredSchema schema, RuleMode mode) =>
-        schema.Rules is null
-            ? null
-            : Cache.GetOrCreateValue(schema.Rules).GetOrAdd(mode, static (mode, schema) => Select(schema, mode, _ => true), schema);
+    public static DataRules? Of(RegisteredSchema schema, RuleMode mode)
+    {
+        if (schema.Rules is null)
+        {
+            return null;
+        }
+
+        return Cache.GetOrCreateValue(schema.Rules).GetOrAdd(mode, static (mode, schema) => Select(schema, mode, _ => true), schema);
+    }
 
     /// <summary>Gets some of a schema's rules, without caching them.</summary>
     /// <inheritdoc cref="Of(RegisteredSchema, RuleMode)" path="/returns"/>
@@ -50,7 +55,14 @@ public sealed class DataRules
     {
         var meant = (schema.Rules?.DomainRules.Concat(schema.Rules.EncodingRules) ?? [])
             .Where(rule => (rule.Mode == mode || rule.Mode == RuleMode.WriteRead) && wanted(rule));
-        return (mode == RuleMode.Read ? meant.Reverse() : meant).ToList() is { Count: > 0 } rules ? new DataRules(schema, mode, rules) : null;
+        var rules = meant.ToList();
+        if (mode == RuleMode.Read)
+        {
+            // Reading undoes the transforms of writing, so it runs them in reverse order.
+            rules.Reverse();
+        }
+
+        return rules.Count > 0 ? new DataRules(schema, mode, rules) : null;
     }
 
     /// <summary>Refuses to write with a version that lacks the encryption of the subject's newest version.</summary>
@@ -82,10 +94,15 @@ public sealed class DataRules
         Run(data, messageIndexes, passed, keys: null);
 
     /// <summary>As the public method, with the keys for rules that encrypt.</summary>
-    internal ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys) =>
-        _mode == RuleMode.Write
-            ? RunOnPayload(RunOnValue(data, messageIndexes, passed, keys), keys)
-            : RunOnValue(RunOnPayload(data, keys), messageIndexes, passed, keys);
+    internal ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
+    {
+        if (_mode == RuleMode.Write)
+        {
+            return RunOnPayload(RunOnValue(data, messageIndexes, passed, keys), keys);
+        }
+
+        return RunOnValue(RunOnPayload(data, keys), messageIndexes, passed, keys);
+    }
 
     private ReadOnlyMemory<byte> RunOnPayload(ReadOnlyMemory<byte> data, IDataKeys? keys)
     {

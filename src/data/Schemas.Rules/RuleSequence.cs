@@ -67,7 +67,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
                     throw new RuleException(rule, mode, rule.Problem);
                 }
 
-                var result = Run(i, value, values, keys);
+                var result = RunRule(i, value, values, keys);
                 if (rule.Kind == RuleKind.Transform)
                 {
                     value = result;
@@ -100,27 +100,52 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     /// <summary>Neither a header nor the action NONE lets a record pass such a rule, because it would be written in clear.</summary>
     private bool MustRun(SchemaRule rule) => rule.Encrypts && mode == RuleMode.Write;
 
-    private object? Run(int index, object? value, DataValues? values, IDataKeys? keys) => rules[index].Type switch
+    private object? RunRule(int index, object? value, DataValues? values, IDataKeys? keys)
     {
-        EncryptionRule.Payload when value is byte[] data => _encryptions[index].Value.RunOnPayload(data, keys),
-        not EncryptionRule.Payload when rules[index].Encrypts && values is not null =>
-            HasTwin(index) ? value : _encryptions[index].Value.RunOnFields(value, values, keys),
-        "CEL" => _expressions[index].Value.TryEvaluate(new CelScope("message", value, null), out var result)
-            ? result
-            : rules[index].Kind == RuleKind.Condition ? true : value,
-        "CEL_FIELD" when values is not null => HasTwin(index) ? value : ChangeFields(rules[index], _expressions[index].Value, value, values),
-        "JSONATA" => Query(index, value, values),
-        var type => throw new RuleException(rules[index], mode, $"Rules of the type {type} cannot be run here."),
-    };
+        var rule = rules[index];
+        switch (rule.Type)
+        {
+            case EncryptionRule.Payload when value is byte[] data:
+                return _encryptions[index].Value.RunOnPayload(data, keys);
+            case not EncryptionRule.Payload when rule.Encrypts && values is not null:
+                return HasTwin(index) ? value : _encryptions[index].Value.RunOnFields(value, values, keys);
+            case "CEL":
+                return RunCelRule(index, value);
+            case "CEL_FIELD" when values is not null:
+                return HasTwin(index) ? value : ChangeFields(rule, _expressions[index].Value, value, values);
+            case "JSONATA":
+                return RunJsonataRule(index, value, values);
+            default:
+                throw new RuleException(rule, mode, $"Rules of the type {rule.Type} cannot be run here.");
+        }
+    }
 
-    private object? Query(int index, object? value, DataValues? values)
+    private object? RunCelRule(int index, object? value)
+    {
+        if (_expressions[index].Value.TryEvaluate(new CelScope("message", value, null), out var result))
+        {
+            return result;
+        }
+
+        // The guard excludes this value: a condition passes, and a transform changes nothing.
+        return rules[index].Kind == RuleKind.Condition ? true : value;
+    }
+
+    private object? RunJsonataRule(int index, object? value, DataValues? values)
     {
         var result = JsonataEvaluator.Evaluate(_queries[index].Value, values is null ? value : values.ToJson(value));
-        return rules[index].Kind == RuleKind.Condition ? result == JsonataValues.Nothing || JsonataValues.IsTrue(result)
-            // If the expression matches nothing, the value stays unchanged.
-            : result == JsonataValues.Nothing ? value
-            : values is null ? result
-            : values.OfJson(result);
+        var matchesNothing = result == JsonataValues.Nothing;
+        if (rules[index].Kind == RuleKind.Condition)
+        {
+            return matchesNothing || JsonataValues.IsTrue(result);
+        }
+
+        if (matchesNothing)
+        {
+            return value;
+        }
+
+        return values is null ? result : values.OfJson(result);
     }
 
     private object? ChangeFields(
@@ -180,8 +205,11 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
                 && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
     }
 
-    private RuleException Rejected(SchemaRule rule, string? field = null) =>
-        new(rule, mode, $"{(field is null ? "" : $"{field}: ")}{(string.IsNullOrEmpty(rule.Doc) ? $"Expr failed: '{rule.Expr}'" : rule.Doc)}");
+    private RuleException Rejected(SchemaRule rule, string? field = null)
+    {
+        var reason = string.IsNullOrEmpty(rule.Doc) ? $"Expr failed: '{rule.Expr}'" : rule.Doc;
+        return new RuleException(rule, mode, field is null ? reason : $"{field}: {reason}");
+    }
 
     /// <summary>Performs the rule's action for success or for failure.</summary>
     private void Act(SchemaRule rule, RuleException? problem)
@@ -189,9 +217,12 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         var wanted = problem is null ? rule.OnSuccess ?? None : rule.OnFailure ?? Error;
         // A rule that runs in two modes may have one action for each, separated by a comma.
         var actions = wanted.Split(',');
-        var action = rule.Mode is RuleMode.WriteRead or RuleMode.UpDown && actions.Length > 1
-            ? actions[mode is RuleMode.Write or RuleMode.Upgrade ? 0 : 1]
-            : wanted;
+        var action = wanted;
+        if (rule.Mode is RuleMode.WriteRead or RuleMode.UpDown && actions.Length > 1)
+        {
+            action = mode is RuleMode.Write or RuleMode.Upgrade ? actions[0] : actions[1];
+        }
+
         switch (action.Trim().ToUpperInvariant())
         {
             case None when problem is not null && MustRun(rule):

@@ -37,9 +37,12 @@ internal static partial class CelFormats
             return false;
         }
 
-        return text[(at + 1)..] is ['[', .. var address, ']']
-            ? IPAddress.TryParse(address, out _)
-            : text.IndexOf('.', at) > 0 && IsHost(text[(at + 1)..]);
+        if (text[(at + 1)..] is ['[', .. var address, ']'])
+        {
+            return IPAddress.TryParse(address, out _);
+        }
+
+        return text.IndexOf('.', at) > 0 && IsHost(text[(at + 1)..]);
     }
 
     private static bool IsHost(string text)

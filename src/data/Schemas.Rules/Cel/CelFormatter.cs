@@ -13,12 +13,22 @@ internal static partial class CelFormatter
         var next = 0;
         return Clause().Replace(text, clause =>
         {
-            var part = clause.Value == "%%" ? "%"
-                : next == values.Count ? throw new CelException($"'format' has no value for its clause number {next + 1}.")
-                : Format(clause.Groups[2].Value, clause.Groups[1].Success ? clause.Groups[1].Value : "6", values[next++]);
+            var part = clause.Value == "%%" ? "%" : FormatNextValue(clause);
             RuleBudget.SpendOnText(part.Length);
             return part;
         });
+
+        string FormatNextValue(Match clause)
+        {
+            if (next == values.Count)
+            {
+                throw new CelException($"'format' has no value for its clause number {next + 1}.");
+            }
+
+            var precision = clause.Groups[1].Success ? clause.Groups[1].Value : "6";
+            var verb = clause.Groups[2].Value;
+            return Format(verb, precision, values[next++]);
+        }
     }
 
     public static string Quote(string text) => $"\"{string.Concat(text.Select(Escape))}\"";
@@ -38,7 +48,8 @@ internal static partial class CelFormatter
         ("f" or "e", double number) when !double.IsFinite(number) => TextOf(number),
         ("f", long or ulong or double) => ((IFormattable)value).ToString($"F{precision}", CultureInfo.InvariantCulture),
         ("e", long or ulong or double) => ShortenExponent(((IFormattable)value).ToString($"e{precision}", CultureInfo.InvariantCulture)),
-        ("b", bool flag) => flag ? "1" : "0",
+        ("b", true) => "1",
+        ("b", false) => "0",
         ("X", _) => Format("x", precision, value).ToUpperInvariant(),
         ("b" or "o" or "x", long or ulong) =>
             JsonataNumbers.Format(value is long number ? number : (Int128)(ulong)value, verb switch { "b" => 2, "o" => 8, _ => 16 }),

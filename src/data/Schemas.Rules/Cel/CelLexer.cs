@@ -72,7 +72,13 @@ internal sealed class CelLexer(string text)
 
         if (Peek() == '`')
         {
-            _at = text.IndexOf('`', start + 1) is > 0 and var end ? end + 1 : throw Wrong(start, "a name in backticks has no end");
+            var end = text.IndexOf('`', start + 1);
+            if (end < 0)
+            {
+                throw Wrong(start, "a name in backticks has no end");
+            }
+
+            _at = end + 1;
             return new CelToken(CelTokenKind.QuotedName, text[(start + 1)..end], start);
         }
 
@@ -107,10 +113,18 @@ internal sealed class CelLexer(string text)
         }
 
         var digits = text[start.._at];
-        return isWhole ? Whole(start, digits, NumberStyles.None)
-            : double.TryParse(digits, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out var number)
-                ? new CelToken(CelTokenKind.Literal, digits, start, number)
-            : throw Wrong(start, $"'{digits}' is no number");
+        if (isWhole)
+        {
+            return Whole(start, digits, NumberStyles.None);
+        }
+
+        const NumberStyles style = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+        if (!double.TryParse(digits, style, CultureInfo.InvariantCulture, out var number))
+        {
+            throw Wrong(start, $"'{digits}' is no number");
+        }
+
+        return new CelToken(CelTokenKind.Literal, digits, start, number);
     }
 
     /// <summary>
@@ -130,9 +144,12 @@ internal sealed class CelLexer(string text)
             return new CelToken(CelTokenKind.Literal, digits, start, number);
         }
 
-        return number <= long.MaxValue ? new CelToken(CelTokenKind.Literal, digits, start, (long)number)
-            : number == 1UL << 63 ? new CelToken(CelTokenKind.Literal, digits, start, CelParser.SmallestWithoutSign)
-            : throw Wrong(start, $"'{digits}' is no int of 64 bits");
+        return number switch
+        {
+            <= long.MaxValue => new CelToken(CelTokenKind.Literal, digits, start, (long)number),
+            1UL << 63 => new CelToken(CelTokenKind.Literal, digits, start, CelParser.SmallestWithoutSign),
+            _ => throw Wrong(start, $"'{digits}' is no int of 64 bits"),
+        };
     }
 
     /// <summary>The letters before a string's opening quote: b for bytes, r for a raw string. Null if no string begins here.</summary>
@@ -151,7 +168,8 @@ internal sealed class CelLexer(string text)
     {
         var start = _at;
         _at += prefix.Length;
-        var quote = new string(Peek(), Peek(1) == Peek() && Peek(2) == Peek() ? 3 : 1);
+        var isTripleQuoted = Peek(1) == Peek() && Peek(2) == Peek();
+        var quote = new string(Peek(), isTripleQuoted ? 3 : 1);
         _at += quote.Length;
         var isBytes = prefix.Contains('b', StringComparison.Ordinal);
         var isRaw = prefix.Contains('r', StringComparison.Ordinal);
@@ -169,11 +187,21 @@ internal sealed class CelLexer(string text)
                 var (code, isByte) = ReadEscape();
                 if (isBytes && isByte)
                 {
-                    bytes.Add(code <= 255 ? (byte)code : throw Wrong(_at, "an escape is larger than a byte"));
+                    if (code > byte.MaxValue)
+                    {
+                        throw Wrong(_at, "an escape is larger than a byte");
+                    }
+
+                    bytes.Add((byte)code);
                 }
                 else
                 {
-                    Add(Rune.TryCreate(code, out var rune) ? rune : throw Wrong(_at, "an escape is no character"));
+                    if (!Rune.TryCreate(code, out var rune))
+                    {
+                        throw Wrong(_at, "an escape is no character");
+                    }
+
+                    Add(rune);
                 }
             }
             else

@@ -4,11 +4,23 @@ namespace Milena.Schemas.Rules;
 internal static class CelMacros
 {
     /// <summary><c>has(message.field)</c>: whether the field is present. In Protobuf it must be set, and in Avro it must not be null.</summary>
-    public static CelNode Has(IReadOnlyList<CelNode> arguments) => arguments is [{ Selection: var (operand, field) }]
-        ? new CelNode(scope => operand.Evaluate(scope) is ValueMap map
-            ? map.IsSet(field)
-            : throw new CelException($"'has' looks for '{field}' in what has no fields."))
-        : throw new CelException("The expression is no CEL: 'has' takes one field, as in has(message.name).");
+    public static CelNode Has(IReadOnlyList<CelNode> arguments)
+    {
+        if (arguments is not [{ Selection: { } selection }])
+        {
+            throw new CelException("The expression is no CEL: 'has' takes one field, as in has(message.name).");
+        }
+
+        return new CelNode(scope =>
+        {
+            if (selection.Operand.Evaluate(scope) is not ValueMap map)
+            {
+                throw new CelException($"'has' looks for '{selection.Field}' in what has no fields.");
+            }
+
+            return map.IsSet(selection.Field);
+        });
+    }
 
     /// <returns>Null if no macro has this name and these arguments.</returns>
     public static CelNode? TryExpand(string name, CelNode target, IReadOnlyList<CelNode> arguments) => (name, arguments) switch

@@ -95,26 +95,70 @@ internal static class CelOperators
         _ => throw NoOverload("-", value),
     };
 
-    public static object? Select(object? value, string field) =>
-        value is not ValueMap map ? throw new CelException($"There is no field '{field}' in a value of the type {CelType.Of(value).Name}.")
-        : map.TryGet(field, out var found) ? found
-        : throw new CelException($"There is no field '{field}'{(map.Name is null ? "" : $" in '{map.Name}'")}.");
+    public static object? Select(object? value, string field)
+    {
+        if (value is not ValueMap map)
+        {
+            throw new CelException($"There is no field '{field}' in a value of the type {CelType.Of(value).Name}.");
+        }
+
+        if (!map.TryGet(field, out var found))
+        {
+            var location = map.Name is null ? "" : $" in '{map.Name}'";
+            throw new CelException($"There is no field '{field}'{location}.");
+        }
+
+        return found;
+    }
 
     public static object? Index(object? value, object? index) => value switch
     {
-        ValueMap map => index is not null && map.TryGet(index, out var found) ? found : throw new CelException($"The map has no key '{index}'."),
-        IReadOnlyList<object?> list when ValueOrder.IsNumber(index) =>
-            Convert.ToDouble(index, System.Globalization.CultureInfo.InvariantCulture) is var at
-                && at >= 0 && at < list.Count && at == Math.Truncate(at)
-                ? list[(int)at]
-                : throw new CelException($"The list has {list.Count} items, and none with the index {index}."),
+        ValueMap map => GetMapValue(map, index),
+        IReadOnlyList<object?> list when ValueOrder.IsNumber(index) => GetListItem(list, index),
         _ => throw NoOverload("[]", value, index),
     };
 
-    private static int Order(string sign, object? left, object? right) =>
-        (left is string a && right is string b ? CelStrings.Compare(a, b) : ValueOrder.Compare(left, right))
-        // Every comparison with NaN is false.
-        ?? (ValueOrder.IsNumber(left) && ValueOrder.IsNumber(right) ? sign[0] == '<' ? 1 : -1 : throw NoOverload(sign, left, right));
+    private static object? GetMapValue(ValueMap map, object? key)
+    {
+        if (key is null || !map.TryGet(key, out var value))
+        {
+            throw new CelException($"The map has no key '{key}'.");
+        }
+
+        return value;
+    }
+
+    private static object? GetListItem(IReadOnlyList<object?> list, object? index)
+    {
+        var position = Convert.ToDouble(index, System.Globalization.CultureInfo.InvariantCulture);
+        if (!double.IsInteger(position) || position < 0 || position >= list.Count)
+        {
+            throw new CelException($"The list has {list.Count} items, and none with the index {index}.");
+        }
+
+        return list[(int)position];
+    }
+
+    private static int Order(string sign, object? left, object? right)
+    {
+        if (left is string leftText && right is string rightText)
+        {
+            return CelStrings.Compare(leftText, rightText);
+        }
+
+        if (ValueOrder.Compare(left, right) is { } order)
+        {
+            return order;
+        }
+
+        if (!ValueOrder.IsNumber(left) || !ValueOrder.IsNumber(right))
+        {
+            throw NoOverload(sign, left, right);
+        }
+
+        // One operand is NaN. Every comparison with NaN is false, so return the order that fails this one.
+        return sign[0] == '<' ? 1 : -1;
+    }
 
     private static object Add(object? left, object? right)
     {

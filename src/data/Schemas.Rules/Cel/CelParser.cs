@@ -44,19 +44,32 @@ internal sealed class CelParser
     private bool TryRead(string sign)
     {
         var isNext = Token.Kind == CelTokenKind.Sign && Token.Text == sign;
-        _next += isNext ? 1 : 0;
+        if (isNext)
+        {
+            _next++;
+        }
+
         return isNext;
     }
 
     private bool TryReadOperation(string sign)
     {
-        var isNext = TryRead(sign);
-        if (isNext && ++_operations > MaxOperations)
+        if (!TryRead(sign))
+        {
+            return false;
+        }
+
+        CountOperation();
+        return true;
+    }
+
+    private void CountOperation()
+    {
+        _operations++;
+        if (_operations > MaxOperations)
         {
             throw new CelException($"The expression has more than {MaxOperations} operations.");
         }
-
-        return isNext;
     }
 
     private void Require(string sign)
@@ -79,13 +92,28 @@ internal sealed class CelParser
         return name.Text;
     }
 
-    private CelNode ReadExpression()
+    private string ReadFieldName()
     {
-        if (++_depth > MaxDepth)
+        if (Token.Kind != CelTokenKind.QuotedName)
+        {
+            return ReadName();
+        }
+
+        return _tokens[_next++].Text;
+    }
+
+    private void EnterNestingLevel()
+    {
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw new CelException($"The expression is nested more than {MaxDepth} levels deep.");
         }
+    }
 
+    private CelNode ReadExpression()
+    {
+        EnterNestingLevel();
         var condition = ReadOr();
         if (TryRead("?"))
         {
@@ -163,12 +191,7 @@ internal sealed class CelParser
     private CelNode ReadOperation(CelNode left, Func<CelNode> readRight)
     {
         var apply = CelOperators.Find(_tokens[_next++].Text);
-        if (_operations >= MaxOperations)
-        {
-            throw new CelException($"The expression has more than {MaxOperations} operations.");
-        }
-
-        _operations = _operations + 1;
+        CountOperation();
         var right = readRight();
         return new CelNode(scope => apply(left.Evaluate(scope), right.Evaluate(scope)));
     }
@@ -188,16 +211,15 @@ internal sealed class CelParser
             return ReadMembers(new CelNode(static _ => long.MinValue));
         }
 
-        if (++_depth > MaxDepth)
-        {
-            throw new CelException($"The expression is nested more than {MaxDepth} levels deep.");
-        }
-
+        EnterNestingLevel();
         var operand = ReadUnary();
         _depth--;
-        return sign.Text == "!"
-            ? new CelNode(scope => CelOperators.Not(operand.Evaluate(scope)))
-            : new CelNode(scope => CelOperators.Negate(operand.Evaluate(scope)));
+        if (sign.Text == "!")
+        {
+            return new CelNode(scope => CelOperators.Not(operand.Evaluate(scope)));
+        }
+
+        return new CelNode(scope => CelOperators.Negate(operand.Evaluate(scope)));
     }
 
     private CelNode ReadMember() => ReadMembers(ReadPrimary());
@@ -209,7 +231,7 @@ internal sealed class CelParser
             var operand = node;
             if (TryReadOperation("."))
             {
-                var name = Token.Kind == CelTokenKind.QuotedName ? _tokens[_next++].Text : ReadName();
+                var name = ReadFieldName();
                 if (TryRead("("))
                 {
                     var arguments = ReadList(")");
@@ -284,13 +306,22 @@ internal sealed class CelParser
             return name == "has" ? CelMacros.Has(arguments) : CelFunctions.Call(name, [.. arguments]);
         }
 
-        return name == "in" ? throw Unexpected() : new CelNode(scope =>
-            scope is not null && scope.TryFind(name, out var value)
-                ? value
-                : CelType.Find(name) ?? throw new CelException($"There is no '{name}'."))
+        if (name == "in")
         {
-            Name = name,
-        };
+            throw Unexpected();
+        }
+
+        return new CelNode(scope => ResolveIdentifier(name, scope)) { Name = name };
+    }
+
+    private static object? ResolveIdentifier(string name, CelScope? scope)
+    {
+        if (scope is not null && scope.TryFind(name, out var value))
+        {
+            return value;
+        }
+
+        return CelType.Find(name) ?? throw new CelException($"There is no '{name}'.");
     }
 
     private List<CelNode> ReadList(string end)
@@ -330,9 +361,12 @@ internal sealed class CelParser
             var map = new ValueMap();
             foreach (var (key, value) in members)
             {
-                var name = key.Evaluate(scope) is { } one and (long or ulong or bool or string)
-                    ? one
-                    : throw new CelException("A key of a map is no whole number, boolean or string.");
+                var name = key.Evaluate(scope);
+                if (name is not (long or ulong or bool or string))
+                {
+                    throw new CelException("A key of a map is no whole number, boolean or string.");
+                }
+
                 if (!map.TryAdd(name, value.Evaluate(scope)))
                 {
                     throw new CelException($"A map has the key '{name}' twice.");

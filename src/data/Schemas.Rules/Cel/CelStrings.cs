@@ -68,7 +68,15 @@ internal static class CelStrings
         var at = left.AsSpan().CommonPrefixLength(right);
         return RankAt(left).CompareTo(RankAt(right));
 
-        int RankAt(string text) => at == text.Length ? -1 : char.IsSurrogate(text[at]) ? text[at] + 0x10000 : text[at];
+        int RankAt(string text)
+        {
+            if (at == text.Length)
+            {
+                return -1;
+            }
+
+            return char.IsSurrogate(text[at]) ? text[at] + 0x10000 : text[at];
+        }
     }
 
     private static long PositionOf(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
@@ -150,8 +158,11 @@ internal static class CelStrings
         }
 
         var characters = text.EnumerateRunes().Select(rune => rune.ToString()).ToList();
-        return max < 0 || max >= characters.Count
-            ? [.. characters]
-            : [.. characters.Take((int)max - 1), string.Concat(characters.Skip((int)max - 1))];
+        if (max < 0 || max >= characters.Count)
+        {
+            return [.. characters];
+        }
+
+        return [.. characters.Take((int)max - 1), string.Concat(characters.Skip((int)max - 1))];
     }
 }

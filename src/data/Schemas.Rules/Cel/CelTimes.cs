@@ -64,11 +64,16 @@ internal static partial class CelTimes
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
         var match = Duration().Match(text);
-        var ticks = match.Groups["number"].Captures
+        if (!match.Success)
+        {
+            duration = default;
+            return false;
+        }
+         var ticks = match.Groups["number"].Captures
             .Zip(match.Groups["unit"].Captures, (number, unit) => decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value])
             .Sum();
-        duration = match.Success ? TimeSpan.FromTicks((long)(text[0] == '-' ? -ticks : ticks)) : default;
-        return match.Success;
+        duration = TimeSpan.FromTicks((long)(text[0] == '-' ? -ticks : ticks));
+        return true;
     }
 
     /// <summary>

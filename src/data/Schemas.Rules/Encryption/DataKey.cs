@@ -34,8 +34,11 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
                 if (tag != TagOf(algorithm))
                 {
                     fields.SkipLastField();
+                    continue;
                 }
-                else if (fields.ReadBytes() is var secret && secret.Length == BytesOf(algorithm))
+
+                var secret = fields.ReadBytes();
+                if (secret.Length == BytesOf(algorithm))
                 {
                     return new DataKey(algorithm, secret.ToByteArray(), version);
                 }
@@ -71,7 +74,12 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
             return AesSiv.Decrypt(secret, [], data);
         }
 
-        var plain = data.Length - NonceBytes - TagBytes is >= 0 and var length ? new byte[length] : throw new AuthenticationTagMismatchException();
+        if (data.Length < NonceBytes + TagBytes)
+        {
+            throw new AuthenticationTagMismatchException();
+        }
+
+        var plain = new byte[data.Length - NonceBytes - TagBytes];
         using var aes = new AesGcm(secret, TagBytes);
         aes.Decrypt(data[..NonceBytes], data[NonceBytes..^TagBytes], data[^TagBytes..], plain);
         return plain;

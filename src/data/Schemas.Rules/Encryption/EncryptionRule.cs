@@ -31,17 +31,20 @@ internal sealed class EncryptionRule
             throw new FormatException("A rule that encrypts needs the kind TRANSFORM.");
         }
 
+        var kekName = Require("encrypt.kek.name");
         var algorithm = Find("encrypt.dek.algorithm") ?? DataKey.Aes256Gcm;
-        _key = new KeyName(
-            Require("encrypt.kek.name"),
-            Find("encrypt.kms.type"),
-            Find("encrypt.kms.key.id"),
-            algorithm is DataKey.Aes128Gcm or DataKey.Aes256Gcm or DataKey.Aes256Siv
-                ? algorithm
-                : throw new FormatException($"encrypt.dek.algorithm is AES256_GCM, AES128_GCM or AES256_SIV, not '{algorithm}'."),
-            int.TryParse(Find("encrypt.dek.expiry.days") ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out var days)
-                ? days
-                : throw new FormatException("encrypt.dek.expiry.days is no number of days."))
+        if (algorithm is not (DataKey.Aes128Gcm or DataKey.Aes256Gcm or DataKey.Aes256Siv))
+        {
+            throw new FormatException($"encrypt.dek.algorithm is AES256_GCM, AES128_GCM or AES256_SIV, not '{algorithm}'.");
+        }
+
+        var expiry = Find("encrypt.dek.expiry.days") ?? "0";
+        if (!int.TryParse(expiry, NumberStyles.None, CultureInfo.InvariantCulture, out var expiryDays))
+        {
+            throw new FormatException("encrypt.dek.expiry.days is no number of days.");
+        }
+
+        _key = new KeyName(kekName, Find("encrypt.kms.type"), Find("encrypt.kms.key.id"), algorithm, expiryDays)
         {
             Version = _writes ? null : 1,
         };
@@ -56,9 +59,15 @@ internal sealed class EncryptionRule
     public KeyName? FixedKey => _ownerField is null && (_writes || _key.ExpiryDays == 0) ? _key : null;
 
     /// <summary>Whether a rule means a field. A rule without tags means all, and so the fields of a record instead of the record itself.</summary>
-    public static bool Means(SchemaRule rule, SchemaRules set, FieldContext place) => rule.Tags.Count == 0
-        ? place.TypeName != FieldContext.Record
-        : rule.Tags.Intersect(place.Tags.Concat(set.TagsOf(place.FullName))).Any();
+    public static bool Means(SchemaRule rule, SchemaRules set, FieldContext place)
+    {
+        if (rule.Tags.Count == 0)
+        {
+            return place.TypeName != FieldContext.Record;
+        }
+
+        return rule.Tags.Intersect(place.Tags.Concat(set.TagsOf(place.FullName))).Any();
+    }
 
     public byte[] RunOnPayload(ReadOnlySpan<byte> data, IDataKeys? keys) => Run(data, _key, keys);
 
@@ -145,21 +154,38 @@ internal sealed class EncryptionRule
     }
 
     /// <summary>An owner that an earlier rule has encrypted would be another one for each record, and could never be forgotten.</summary>
-    private void RequireOwnerInClear(object? message, DataValues values) => values.ChangeFields(message, (place, value) =>
-        value is not null && place.Name == _ownerField && ReferenceEquals(place.Message, message)
-        && _set.Encrypting.TakeWhile(rule => rule != _rule).Append(_rule).Any(rule => rule.Type != Payload && Means(rule, _set, place))
-            ? throw new FormatException($"{place.FullName} names the owner of the key, so it cannot be encrypted.")
-            : value);
+    private void RequireOwnerInClear(object? message, DataValues values)
+    {
+        var rulesUpToThis = _set.Encrypting.TakeWhile(rule => rule != _rule).Append(_rule);
+        values.ChangeFields(message, (place, value) =>
+        {
+            var isOwner = value is not null && place.Name == _ownerField && ReferenceEquals(place.Message, message);
+            if (isOwner && rulesUpToThis.Any(rule => rule.Type != Payload && Means(rule, _set, place)))
+            {
+                throw new FormatException($"{place.FullName} names the owner of the key, so it cannot be encrypted.");
+            }
+
+            return value;
+        });
+    }
 
     private object? ChangeMeant(object? message, DataValues values, FieldChange change) =>
         values.ChangeFields(message, (place, value) => value is not null && Means(_rule, _set, place) ? change(place, value) : value);
 
-    private KeyName KeyOf(object? message) => _ownerField is null ? _key : _key with
+    private KeyName KeyOf(object? message)
     {
-        Owner = message is ValueMap record && record.TryGet(_ownerField, out var owner) && owner is long or ulong or string { Length: > 0 }
-            ? Convert.ToString(owner, CultureInfo.InvariantCulture)
-            : throw new FormatException($"The field '{_ownerField}' names the owner of the key, and has no text and no whole number."),
-    };
+        if (_ownerField is null)
+        {
+            return _key;
+        }
+
+        if (message is ValueMap record && record.TryGet(_ownerField, out var owner) && owner is long or ulong or string { Length: > 0 })
+        {
+            return _key with { Owner = Convert.ToString(owner, CultureInfo.InvariantCulture) };
+        }
+
+        throw new FormatException($"The field '{_ownerField}' names the owner of the key, and has no text and no whole number.");
+    }
 
     private byte[] Run(ReadOnlySpan<byte> data, KeyName name, IDataKeys? keys)
     {
@@ -178,9 +204,14 @@ internal sealed class EncryptionRule
 
         if (name.ExpiryDays > 0)
         {
-            name = data.Length >= VersionBytes && data[0] == 0 && BinaryPrimitives.ReadInt32BigEndian(data[1..]) is > 0 and var version
-                ? name with { Version = version }
-                : throw new FormatException("The encrypted data does not begin with the version of its key.");
+            var hasPrefix = data.Length >= VersionBytes && data[0] == 0;
+            var version = hasPrefix ? BinaryPrimitives.ReadInt32BigEndian(data[1..]) : 0;
+            if (version <= 0)
+            {
+                throw new FormatException("The encrypted data does not begin with the version of its key.");
+            }
+
+            name = name with { Version = version };
             data = data[VersionBytes..];
         }
 

@@ -75,10 +75,15 @@ internal sealed class JsonataEvaluator
     /// <param name="isLast">Whether the node is in tail position. A call is then returned, and the function's caller runs it.</param>
     private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isLast = false)
     {
-        if (_depth >= MaxDepth || ++_steps > MaxSteps)
+        if (_depth >= MaxDepth)
         {
-            throw new JsonataException(
-                _depth >= MaxDepth ? $"The expression calls itself more than {MaxDepth} levels deep." : "The expression takes too long.");
+            throw new JsonataException($"The expression calls itself more than {MaxDepth} levels deep.");
+        }
+
+        _steps++;
+        if (_steps > MaxSteps)
+        {
+            throw new JsonataException("The expression takes too long.");
         }
 
         // The depth limit alone does not protect the stack: functions that call other functions use more of it per level.
@@ -105,12 +110,7 @@ internal sealed class JsonataEvaluator
             case JsonataKind.Name:
                 return Find(node.Text, input);
             case JsonataKind.Variable:
-                return node.Text switch
-                {
-                    "" => ContextOf(input),
-                    "$" => _root,
-                    _ => scope.Find(node.Text) is var value && value != Nothing ? value : JsonataFunctions.Find(node.Text) ?? Nothing,
-                };
+                return LookUpVariable(node.Text, input, scope);
             case JsonataKind.Wildcard:
                 var members = new JsonataList();
                 foreach (var member in input is ValueMap map ? [.. map.Values] : ContextOf(input) as IReadOnlyList<object?> ?? [])
@@ -133,13 +133,9 @@ internal sealed class JsonataEvaluator
             case JsonataKind.Object:
                 return MakeObject(node, input, scope);
             case JsonataKind.Block:
-                var inner = new JsonataScope(scope);
-                return Enumerable.Range(0, node.Parts.Count)
-                    .Aggregate<int, object?>(Nothing, (_, i) => Evaluate(node.Parts[i], input, inner, isLast && i == node.Parts.Count - 1));
+                return EvaluateBlock(node, input, new JsonataScope(scope), isLast);
             case JsonataKind.Condition:
-                return JsonataValues.IsTrue(Evaluate(node.Parts[0], input, scope)) ? Evaluate(node.Parts[1], input, scope, isLast)
-                    : node.Parts.Count > 2 ? Evaluate(node.Parts[2], input, scope, isLast)
-                    : Nothing;
+                return EvaluateCondition(node, input, scope, isLast);
             case JsonataKind.Binding:
                 var bound = Evaluate(node.Parts[0], input, scope);
                 scope.Set(node.Text, bound);
@@ -169,6 +165,43 @@ internal sealed class JsonataEvaluator
             default:
                 throw new JsonataException("A question mark stands for an argument, and not alone.");
         }
+    }
+
+    private object? LookUpVariable(string name, object? input, JsonataScope scope)
+    {
+        switch (name)
+        {
+            case "":
+                return ContextOf(input);
+            case "$":
+                return _root;
+            default:
+                var value = scope.Find(name);
+                return value != Nothing ? value : JsonataFunctions.Find(name) ?? Nothing;
+        }
+    }
+
+    private object? EvaluateBlock(JsonataNode block, object? input, JsonataScope scope, bool isLast)
+    {
+        var result = Nothing;
+        for (var i = 0; i < block.Parts.Count; i++)
+        {
+            result = Evaluate(block.Parts[i], input, scope, isLast && i == block.Parts.Count - 1);
+        }
+
+        return result;
+    }
+
+    private object? EvaluateCondition(JsonataNode node, object? input, JsonataScope scope, bool isLast)
+    {
+        var test = Evaluate(node.Parts[0], input, scope);
+        if (JsonataValues.IsTrue(test))
+        {
+            return Evaluate(node.Parts[1], input, scope, isLast);
+        }
+
+        var hasElseBranch = node.Parts.Count > 2;
+        return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isLast) : Nothing;
     }
 
     private object? ContextOf(object? input) => ReferenceEquals(input, _input) ? _root : input;
@@ -307,9 +340,11 @@ internal sealed class JsonataEvaluator
                     var test = Evaluate(filter, items[i], scope);
                     var positions = JsonataValues.ListOf(test);
                     RuleBudget.Spend(positions.Count);
-                    if (positions.Count > 0 && positions.All(ValueOrder.IsNumber)
+                    var selectsByPosition = positions.Count > 0 && positions.All(ValueOrder.IsNumber);
+                    var isSelected = selectsByPosition
                         ? positions.Any(position => PositionOf(position, items.Count) == i)
-                        : JsonataValues.IsTrue(test))
+                        : JsonataValues.IsTrue(test);
+                    if (isSelected)
                     {
                         kept.Add(items[i]);
                     }
@@ -371,10 +406,16 @@ internal sealed class JsonataEvaluator
                 var name = key as string ?? throw new JsonataException($"The key {JsonataText.Of(key)} of an object is no string.");
                 if (!groups.TryGetValue(name, out var group))
                 {
-                    groups[name] = group = ([], i);
+                    group = ([], i);
+                    groups[name] = group;
                 }
 
-                group.Items.AddAll(group.Member == i ? item : throw new JsonataException($"Two members of an object have the key '{name}'."));
+                if (group.Member != i)
+                {
+                    throw new JsonataException($"Two members of an object have the key '{name}'.");
+                }
+
+                group.Items.AddAll(item);
             }
         }
 
@@ -412,9 +453,26 @@ internal sealed class JsonataEvaluator
         return sorted;
 
         // Items without the key come last, in both directions.
-        static int Compare(object? a, object? b) => a == Nothing || b == Nothing ? (a == Nothing ? 1 : 0) - (b == Nothing ? 1 : 0)
-            : (a, b) is (string, string) || (ValueOrder.IsNumber(a) && ValueOrder.IsNumber(b)) ? ValueOrder.Compare(a, b) ?? 0
-            : throw new JsonataException("Only numbers can be sorted among numbers, and strings among strings.");
+        static int Compare(object? left, object? right)
+        {
+            if (left == Nothing)
+            {
+                return right == Nothing ? 0 : 1;
+            }
+
+            if (right == Nothing)
+            {
+                return -1;
+            }
+
+            var areComparable = (left is string && right is string) || (ValueOrder.IsNumber(left) && ValueOrder.IsNumber(right));
+            if (!areComparable)
+            {
+                throw new JsonataException("Only numbers can be sorted among numbers, and strings among strings.");
+            }
+
+            return ValueOrder.Compare(left, right) ?? 0;
+        }
     }
 
     private object? Update(JsonataNode node, object? value, JsonataScope scope)
@@ -423,9 +481,13 @@ internal sealed class JsonataEvaluator
         foreach (var place in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
         {
             var change = Evaluate(node.Parts[1], place, scope);
-            foreach (var (name, member) in change == Nothing
-                ? []
-                : change as ValueMap ?? throw new JsonataException("What a transform changes is no object."))
+            var members = change == Nothing ? [] : change as ValueMap;
+            if (members is null)
+            {
+                throw new JsonataException("What a transform changes is no object.");
+            }
+
+            foreach (var (name, member) in members)
             {
                 // Copy the new value. It may contain the object that is being changed, which would create a cycle.
                 place[name] = JsonataValues.Copy(member);
@@ -444,12 +506,20 @@ internal sealed class JsonataEvaluator
         Evaluate(call.Parts[0], input, scope) as JsonataFunction
         ?? throw new JsonataException($"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
 
-    private static JsonataFunction Bind(
-        JsonataFunction function, IReadOnlyList<object?> known) => new(known.Count(item => item is JsonataNode), given =>
+    private static JsonataFunction Bind(JsonataFunction function, IReadOnlyList<object?> known)
     {
-        var next = 0;
-        return function.Apply([.. known.Select(item => item is not JsonataNode ? item : next < given.Count ? given[next++] : Nothing)]);
-    });
+        var placeholders = Enumerable.Range(0, known.Count).Where(position => known[position] is JsonataNode).ToList();
+        return new JsonataFunction(placeholders.Count, given =>
+        {
+            var arguments = known.ToArray();
+            for (var i = 0; i < placeholders.Count; i++)
+            {
+                arguments[placeholders[i]] = i < given.Count ? given[i] : Nothing;
+            }
+
+            return function.Apply(arguments);
+        });
+    }
 
     private object? ApplyOperator(JsonataNode node, object? input, JsonataScope scope)
     {
@@ -470,9 +540,12 @@ internal sealed class JsonataEvaluator
             case "~>":
                 var function = Evaluate(node.Parts[1], input, scope) as JsonataFunction
                     ?? throw new JsonataException("Behind '~>' stands no function.");
-                return left is JsonataFunction first
-                    ? new JsonataFunction(first.Takes, arguments => function.Apply([first.Apply(arguments)]))
-                    : function.Apply([left]);
+                if (left is JsonataFunction first)
+                {
+                    return new JsonataFunction(first.Takes, arguments => function.Apply([first.Apply(arguments)]));
+                }
+
+                return function.Apply([left]);
             default:
                 return JsonataOperators.Apply(node.Text, left, Evaluate(node.Parts[1], input, scope));
         }

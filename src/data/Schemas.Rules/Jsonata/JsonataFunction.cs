@@ -32,7 +32,12 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
         object? result = this;
         while (result is JsonataCall(var function, var arguments, var context) call)
         {
-            result = function.Code(function.Signature is { } signature ? signature.Fit(arguments, context) ?? throw call.Rejected() : arguments);
+            if (function.Signature is { } signature)
+            {
+                arguments = signature.Fit(arguments, context) ?? throw call.Rejected();
+            }
+
+            result = function.Code(arguments);
         }
 
         return result;

@@ -23,14 +23,11 @@ internal static class JsonataFunctions
             IReadOnlyList<object?> => "array",
             _ => "number",
         }),
-        ["append"] = new("xx", TakesNothing: true, Apply: static a =>
-            a[0] == Nothing ? Or(a[1]) : a[1] == Nothing ? Or(a[0]) : JsonataList.Array([.. ItemsOf(a), .. JsonataValues.ListOf(a[1])])),
+        ["append"] = new("xx", static a => AppendLists(a[0], a[1]), TakesNothing: true),
         ["reverse"] = new("a", static a => JsonataList.Array(ItemsOf(a).Reverse())),
         ["shuffle"] = new("a", static a => JsonataList.Array(ItemsOf(a).Shuffle())),
         ["distinct"] = new("x", static a => a[0] is IReadOnlyList<object?> list ? JsonataList.Array(list.Distinct(ValueMap.ByValue)) : Or(a[0])),
-        ["zip"] = new("a+", TakesNothing: true, Apply: static a => JsonataList.Array(
-            Enumerable.Range(0, a.Min(list => JsonataValues.ListOf(list).Count)).Select(i =>
-                JsonataList.Array(a.Select(list => JsonataValues.ListOf(list)[i]))))),
+        ["zip"] = new("a+", ZipLists, TakesNothing: true),
         ["sort"] = new("af?", static a => Sort(ItemsOf(a), a[1] as JsonataFunction)),
         ["keys"] = new("x-", static a => JsonataList.Found(ItemsOf(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
         ["lookup"] = new("x-s", static a => Or(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
@@ -38,41 +35,13 @@ internal static class JsonataFunctions
         ["merge"] = new("a<o>", static a => ObjectOf(ItemsOf(a).SelectMany(map => (ValueMap)map!))),
         ["map"] = new("af", static a => JsonataList.Found(ItemsOf(a).Select((item, i) => Call(a, item, (long)i)).Where(value => value != Nothing))),
         ["filter"] = new("af", static a => JsonataList.Found(ItemsOf(a).Where((item, i) => JsonataValues.IsTrue(Call(a, item, (long)i))))),
-        ["single"] = new("af?", static a =>
-        {
-            var found = ItemsOf(a).Where((item, i) => a[1] == Nothing || JsonataValues.IsTrue(Call(a, item, (long)i))).ToList();
-            if (found is not [var only])
-            {
-                throw new JsonataException($"'$single' has found {found.Count} values.");
-            }
-
-            return Or(only);
-        }),
-        ["reduce"] = new("afx?", static a =>
-        {
-            var items = ItemsOf(a);
-            if (a[1] is not JsonataFunction { Takes: >= 2 } join)
-            {
-                return null;
-            }
-
-            var first = a[2] == Nothing ? 1 : 0;
-            var result = first == 1 ? items.Count == 0 ? Nothing : items[0] : a[2];
-            for (var i = first; i < items.Count; i++)
-            {
-                result = join.Call(result, items[i], (long)i, a[0]);
-            }
-
-            return Or(result);
-        }),
+        ["single"] = new("af?", FindSingleItem),
+        ["reduce"] = new("afx?", ReduceItems),
         ["each"] = new("o-f", static a =>
             JsonataList.Found(((ValueMap)a[0]!).Select(member => Call(a, member.Value, member.Key)).Where(value => value != Nothing))),
-        ["sift"] = new("o-f", static a =>
-            ObjectOf(((ValueMap)a[0]!).Where(member => JsonataValues.IsTrue(Call(a, member.Value, member.Key)))) is { Count: > 0 } kept
-                ? kept : Nothing),
+        ["sift"] = new("o-f", FilterMembers),
         ["error"] = new("s?", static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated"), TakesNothing: true),
-        ["assert"] = new("bs?", TakesNothing: true, Apply: static a =>
-            a[0] is true ? Nothing : throw new JsonataException(a[1] as string ?? "$assert() statement failed")),
+        ["assert"] = new("bs?", static a => AssertCondition(a[0], a[1] as string), TakesNothing: true),
     };
 
     private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions).Concat(JsonataNumbers.Functions)
@@ -110,6 +79,85 @@ internal static class JsonataFunctions
                 throw new JsonataException($"'${name}' has no value here: {e.Message}", e);
             }
         }
+    }
+
+    private static object AppendLists(object? first, object? second)
+    {
+        if (first == Nothing)
+        {
+            return Or(second);
+        }
+
+        if (second == Nothing)
+        {
+            return Or(first);
+        }
+
+        return JsonataList.Array([.. JsonataValues.ListOf(first), .. JsonataValues.ListOf(second)]);
+    }
+
+    private static JsonataList ZipLists(IReadOnlyList<object?> arguments)
+    {
+        var lists = arguments.Select(JsonataValues.ListOf).ToList();
+        var length = lists.Min(list => list.Count);
+        var rows = Enumerable.Range(0, length).Select(index => JsonataList.Array(lists.Select(list => list[index])));
+        return JsonataList.Array(rows);
+    }
+
+    private static object FilterMembers(IReadOnlyList<object?> arguments)
+    {
+        var members = (ValueMap)arguments[0]!;
+        var matching = ObjectOf(members.Where(member => JsonataValues.IsTrue(Call(arguments, member.Value, member.Key))));
+        return matching.Count > 0 ? matching : Nothing;
+    }
+
+    private static object FindSingleItem(IReadOnlyList<object?> arguments)
+    {
+        var hasPredicate = arguments[1] != Nothing;
+        var found = ItemsOf(arguments)
+            .Where((item, index) => !hasPredicate || JsonataValues.IsTrue(Call(arguments, item, (long)index)))
+            .ToList();
+        if (found.Count != 1)
+        {
+            throw new JsonataException($"'$single' has found {found.Count} values.");
+        }
+
+        return Or(found[0]);
+    }
+
+    private static object? ReduceItems(IReadOnlyList<object?> arguments)
+    {
+        if (arguments[1] is not JsonataFunction { Takes: >= 2 } reducer)
+        {
+            return null;
+        }
+
+        var items = ItemsOf(arguments);
+        var result = arguments[2];
+        var start = 0;
+        if (result == Nothing && items.Count > 0)
+        {
+            // Without an initial value, the first item takes its place.
+            result = items[0];
+            start = 1;
+        }
+
+        for (var i = start; i < items.Count; i++)
+        {
+            result = reducer.Call(result, items[i], (long)i, arguments[0]);
+        }
+
+        return Or(result);
+    }
+
+    private static object AssertCondition(object? condition, string? message)
+    {
+        if (condition is not true)
+        {
+            throw new JsonataException(message ?? "$assert() statement failed");
+        }
+
+        return Nothing;
     }
 
     /// <summary>The items of the first argument.</summary>
@@ -159,7 +207,16 @@ internal static class JsonataFunctions
             throw new JsonataException("'$sort' takes numbers or strings, or a function that compares.");
         }
 
-        return JsonataList.Array(JsonataValues.Sort(items, (a, b) =>
-            isBehind is null ? ValueOrder.Compare(a, b) ?? 0 : JsonataValues.IsTrue(isBehind.Call(a, b)) ? 1 : 0));
+        return JsonataList.Array(JsonataValues.Sort(items, CompareItems));
+
+        int CompareItems(object? left, object? right)
+        {
+            if (isBehind is null)
+            {
+                return ValueOrder.Compare(left, right) ?? 0;
+            }
+
+            return JsonataValues.IsTrue(isBehind.Call(left, right)) ? 1 : 0;
+        }
     }
 }

@@ -87,9 +87,13 @@ internal sealed class JsonataLexer(string text)
         }
 
         var name = text[start.._at];
-        return name[0] == '$' ? new JsonataToken(JsonataTokenKind.Variable, name[1..], start)
-            : name is "and" or "or" or "in" && afterValue ? new JsonataToken(JsonataTokenKind.Sign, name, start)
-            : new JsonataToken(JsonataTokenKind.Name, name, start);
+        if (name[0] == '$')
+        {
+            return new JsonataToken(JsonataTokenKind.Variable, name[1..], start);
+        }
+
+        var isOperator = afterValue && name is "and" or "or" or "in";
+        return new JsonataToken(isOperator ? JsonataTokenKind.Sign : JsonataTokenKind.Name, name, start);
     }
 
     /// <summary>Reads a signature, which has a notation of its own.</summary>
@@ -130,12 +134,14 @@ internal sealed class JsonataLexer(string text)
             _at += text[_at] is 'e' or 'E' && _at + 1 < text.Length && text[_at + 1] is '+' or '-' ? 2 : 1;
         }
 
-        return double.TryParse(text.AsSpan(start, _at - start), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            && double.IsFinite(number)
-            ? new JsonataToken(
-                JsonataTokenKind.Number, text[start.._at], start,
-                long.TryParse(text.AsSpan(start, _at - start), out var whole) ? whole : JsonataValues.Simplify(number))
-            : throw Wrong(start, $"'{text[start.._at]}' is no number");
+        var digits = text[start.._at];
+        if (!double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
+        {
+            throw Wrong(start, $"'{digits}' is no number");
+        }
+
+        var value = long.TryParse(digits, out var whole) ? whole : JsonataValues.Simplify(number);
+        return new JsonataToken(JsonataTokenKind.Number, digits, start, value);
     }
 
     private JsonataToken ReadPattern(int start)
@@ -157,7 +163,10 @@ internal sealed class JsonataLexer(string text)
             }
 
             depth += text[_at] switch { '(' or '[' or '{' => 1, ')' or ']' or '}' => -1, _ => 0 };
-            _at += text[_at] == '\\' ? 1 : 0;
+            if (text[_at] == '\\')
+            {
+                _at++;
+            }
         }
 
         throw Wrong(start, "a pattern has no end");
@@ -196,7 +205,10 @@ internal sealed class JsonataLexer(string text)
                         (char)code,
                 _ => throw Wrong(_at, $"'\\{escape}' is no escape"),
             });
-            _at += escape == 'u' ? 4 : 0;
+            if (escape == 'u')
+            {
+                _at += 4;
+            }
         }
 
         throw Wrong(start, "a string has no end");

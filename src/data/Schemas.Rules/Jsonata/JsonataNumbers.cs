@@ -13,7 +13,8 @@ internal static partial class JsonataNumbers
     {
         ["number"] = new("(nsb)-", static args => args[0] switch
         {
-            bool value => value ? 1L : 0L,
+            true => 1L,
+            false => 0L,
             string text => Parse(text) is { } number ? JsonataValues.Simplify(number) : null,
             var number => number,
         }),
@@ -24,9 +25,7 @@ internal static partial class JsonataNumbers
         ["power"] = Of("n-n", static (x, y) => Math.Pow(x, y ?? double.NaN)),
         ["round"] = Of("n-n?", static (x, digits) => Round(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
         ["random"] = new("", static _ => Random.Shared.NextDouble()),
-        ["formatBase"] = new("n-n?", static args => Math.Round(JsonataValues.NumberOf(args[1]) ?? 10) is >= 2 and <= 36 and var radix
-            ? Format(new BigInteger(Math.Round(JsonataValues.NumberOf(args[0])!.Value)), (int)radix)
-            : null),
+        ["formatBase"] = new("n-n?", static args => FormatInBase(args[0], args[1])),
         ["sum"] = OfAll(static numbers => numbers.Sum()),
         ["max"] = OfAll(static numbers => numbers.Max()),
         ["min"] = OfAll(static numbers => numbers.Min()),
@@ -34,15 +33,45 @@ internal static partial class JsonataNumbers
         ["now"] = new("", static _ => Format(DateTimeOffset.UtcNow)),
         ["millis"] = new("", static _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
         ["fromMillis"] = new("n-", static args => Format(DateTimeOffset.FromUnixTimeMilliseconds((long)JsonataValues.NumberOf(args[0])!.Value))),
-        ["toMillis"] = new("s-", static args => args[0] is string text && Time().IsMatch(text)
-            ? DateTimeOffset.Parse(text.Length == 4 ? $"{text}-01" : text, CultureInfo.InvariantCulture,
-                DateTimeStyles.AssumeUniversal).ToUnixTimeMilliseconds()
-            : null),
+        ["toMillis"] = new("s-", static args => ParseUnixMilliseconds(args[0])),
     };
 
     /// <summary>Formats an integer in a base from 2 to 36.</summary>
-    public static string Format(BigInteger number, int radix) => number.Sign < 0 ? $"-{Format(-number, radix)}"
-        : $"{(number >= radix ? Format(number / radix, radix) : "")}{Digits[(int)(number % radix)]}";
+    public static string Format(BigInteger number, int radix)
+    {
+        if (number.Sign < 0)
+        {
+            return $"-{Format(-number, radix)}";
+        }
+
+        var leadingDigits = number >= radix ? Format(number / radix, radix) : "";
+        return leadingDigits + Digits[(int)(number % radix)];
+    }
+
+    private static string? FormatInBase(object? number, object? numberBase)
+    {
+        var radix = Math.Round(JsonataValues.NumberOf(numberBase) ?? 10);
+        if (radix is not (>= 2 and <= 36))
+        {
+            return null;
+        }
+
+        var rounded = Math.Round(JsonataValues.NumberOf(number)!.Value);
+        return Format(new BigInteger(rounded), (int)radix);
+    }
+
+    private static long? ParseUnixMilliseconds(object? value)
+    {
+        if (value is not string text || !Time().IsMatch(text))
+        {
+            return null;
+        }
+
+        // .NET does not parse a year without a month.
+        var withMonth = text.Length == 4 ? $"{text}-01" : text;
+        var time = DateTimeOffset.Parse(withMonth, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+        return time.ToUnixTimeMilliseconds();
+    }
 
     private static string Format(DateTimeOffset time) => time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 

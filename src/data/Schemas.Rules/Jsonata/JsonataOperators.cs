@@ -23,13 +23,15 @@ internal static class JsonataOperators
                 return !isMissing && JsonataValues.ListOf(right).Any(item => JsonataValues.AreEqual(left, item));
             case "<" or "<=" or ">" or ">=":
                 Require(sign, left, right, static value => value is string || ValueOrder.IsNumber(value), "numbers or strings");
-                var order = isMissing
-                    ? 0
-                    : ValueOrder.Compare(left, right) ?? throw new JsonataException($"'{sign}' cannot compare a number with a string.");
-                return isMissing ? JsonataValues.Nothing : sign switch { "<" => order < 0, "<=" => order <= 0, ">" => order > 0, _ => order >= 0 };
+                return isMissing ? JsonataValues.Nothing : CompareOperands(sign, left, right);
             default:
                 Require(sign, left, right, ValueOrder.IsNumber, "numbers");
-                return isMissing ? JsonataValues.Nothing : sign == ".." ? Range(left, right) : Calculate(sign, left, right);
+                if (isMissing)
+                {
+                    return JsonataValues.Nothing;
+                }
+
+                return sign == ".." ? Range(left, right) : Calculate(sign, left, right);
         }
     }
 
@@ -41,14 +43,34 @@ internal static class JsonataOperators
         }
     }
 
+    private static bool CompareOperands(string sign, object? left, object? right)
+    {
+        var order = ValueOrder.Compare(left, right)
+            ?? throw new JsonataException($"'{sign}' cannot compare a number with a string.");
+        return sign switch
+        {
+            "<" => order < 0,
+            "<=" => order <= 0,
+            ">" => order > 0,
+            _ => order >= 0,
+        };
+    }
+
     private static object Calculate(string sign, object? left, object? right)
     {
         // Use exact integer arithmetic while the result fits in a long.
-        if ((left, right) is (long a, long b)
-            && (sign switch { "+" => (Int128)a + b, "-" => (Int128)a - b, "*" => (Int128)a * b, _ => Int128.MaxValue }) is var exact
-            && exact >= long.MinValue && exact <= long.MaxValue)
+        if (left is long a && right is long b && sign is "+" or "-" or "*")
         {
-            return (long)exact;
+            var exact = sign switch
+            {
+                "+" => (Int128)a + b,
+                "-" => (Int128)a - b,
+                _ => (Int128)a * b,
+            };
+            if (exact >= long.MinValue && exact <= long.MaxValue)
+            {
+                return (long)exact;
+            }
         }
 
         var x = JsonataValues.NumberOf(left)!.Value;

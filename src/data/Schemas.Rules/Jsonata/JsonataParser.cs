@@ -92,7 +92,8 @@ internal sealed class JsonataParser
 
     private JsonataNode Read(int power)
     {
-        if (++_depth > MaxDepth)
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw new JsonataException($"The expression is nested more than {MaxDepth} levels deep.");
         }
@@ -100,7 +101,8 @@ internal sealed class JsonataParser
         var left = ReadValue();
         while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var next) && power < next)
         {
-            if (++_operations > MaxOperations)
+            _operations++;
+            if (_operations > MaxOperations)
             {
                 throw new JsonataException($"The expression has more than {MaxOperations} operations.");
             }
@@ -139,9 +141,12 @@ internal sealed class JsonataParser
                 return new JsonataNode(JsonataKind.Descendants);
             case "-":
                 var operand = Read(70);
-                return operand is { Kind: JsonataKind.Literal, Value: long or double }
-                    ? operand with { Value = JsonataValues.Negate(operand.Value) }
-                    : new JsonataNode(JsonataKind.Negation, "-", operand);
+                if (operand is { Kind: JsonataKind.Literal, Value: long or double })
+                {
+                    return operand with { Value = JsonataValues.Negate(operand.Value) };
+                }
+
+                return new JsonataNode(JsonataKind.Negation, "-", operand);
             case "(":
                 return new JsonataNode(JsonataKind.Block, "", ReadList(")", ";"));
             case "[":
@@ -208,7 +213,12 @@ internal sealed class JsonataParser
         var parameters = new List<string>();
         while (!IsNext(")"))
         {
-            parameters.Add(_token.Kind == JsonataTokenKind.Variable ? _token.Text : throw Unexpected());
+            if (_token.Kind != JsonataTokenKind.Variable)
+            {
+                throw Unexpected();
+            }
+
+            parameters.Add(_token.Text);
             _token = _lexer.Next(afterValue: true);
             if (!TryTake(","))
             {
@@ -217,8 +227,13 @@ internal sealed class JsonataParser
         }
 
         Require(")", afterValue: true);
-        var signature = IsNext("<") ? _lexer.ReadSignature(_token.At) : null;
-        _token = signature is null ? _token : _lexer.Next(afterValue: true);
+        JsonataSignature? signature = null;
+        if (IsNext("<"))
+        {
+            signature = _lexer.ReadSignature(_token.At);
+            _token = _lexer.Next(afterValue: true);
+        }
+
         Require("{");
         var body = Read(0);
         Require("}", afterValue: true);
@@ -251,9 +266,12 @@ internal sealed class JsonataParser
                 return ReadSort(left);
             case "?":
                 var then = Read(0);
-                return TryTake(":")
-                    ? new JsonataNode(JsonataKind.Condition, "", left, then, Read(0))
-                    : new JsonataNode(JsonataKind.Condition, "", left, then);
+                if (TryTake(":"))
+                {
+                    return new JsonataNode(JsonataKind.Condition, "", left, then, Read(0));
+                }
+
+                return new JsonataNode(JsonataKind.Condition, "", left, then);
             case ":=":
                 if (left is not { Kind: JsonataKind.Variable, Filters: [], Group: null })
                 {
@@ -274,13 +292,16 @@ internal sealed class JsonataParser
             throw new JsonataException("The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
         }
 
-        // A string literal after a dot is a field name.
-        right = right is { Kind: JsonataKind.Literal, Value: string name } ? right with { Kind = JsonataKind.Name, Text = name } : right;
-        var first = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts
-            : left is { Kind: JsonataKind.Literal, Value: string text } ? [left with { Kind = JsonataKind.Name, Text = text }]
-            : [left];
-        return new JsonataNode(JsonataKind.Path, "", [.. first, right]) { KeepsArray = left.KeepsArray || right.KeepsArray };
+        var earlierSteps = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts : [ToPathStep(left)];
+        return new JsonataNode(JsonataKind.Path, "", [.. earlierSteps, ToPathStep(right)])
+        {
+            KeepsArray = left.KeepsArray || right.KeepsArray,
+        };
     }
+
+    /// <summary>In a path, a string literal is a field name.</summary>
+    private static JsonataNode ToPathStep(JsonataNode node) =>
+        node is { Kind: JsonataKind.Literal, Value: string name } ? node with { Kind = JsonataKind.Name, Text = name } : node;
 
     private JsonataNode ReadFilter(JsonataNode left)
     {
@@ -297,9 +318,12 @@ internal sealed class JsonataParser
         }
 
         // In a path, the filter belongs to the last step: it is applied separately to that step's results for each input item.
-        return left.Kind == JsonataKind.Path
-            ? left with { Parts = [.. left.Parts.SkipLast(1), left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] }] }
-            : left with { Filters = [.. left.Filters, filter] };
+        if (left.Kind == JsonataKind.Path)
+        {
+            return left with { Parts = [.. left.Parts.SkipLast(1), left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] }] };
+        }
+
+        return left with { Filters = [.. left.Filters, filter] };
     }
 
     private JsonataNode ReadSort(JsonataNode left)
@@ -309,8 +333,13 @@ internal sealed class JsonataParser
         var descending = new List<bool>();
         do
         {
-            descending.Add(IsNext(">"));
-            _ = TryTake(">") || TryTake("<");
+            var isDescending = TryTake(">");
+            if (!isDescending)
+            {
+                TryTake("<");
+            }
+
+            descending.Add(isDescending);
             terms.Add(Read(0));
         }
         while (TryTake(","));

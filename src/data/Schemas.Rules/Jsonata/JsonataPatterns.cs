@@ -28,13 +28,17 @@ internal static class JsonataPatterns
 
     /// <param name="matcher">A string to find literally, a regular expression, or a matcher function.</param>
     /// <param name="max">The most matches to find, or <see cref="JsonataValues.Nothing"/>.</param>
-    public static IEnumerable<JsonataMatch> Find(string text, object? matcher, object? max) => (matcher switch
+    public static IEnumerable<JsonataMatch> Find(string text, object? matcher, object? max)
     {
-        JsonataFunction { Pattern: { } regex } => MatchesOf(text, regex),
-        JsonataFunction function => MatchesOf(text, function),
-        _ => MatchesOf(text, matcher is string { Length: > 0 } part ? part
-            : throw new JsonataException("The string to look for is empty or missing.")),
-    }).Take(LimitOf(max));
+        var matches = matcher switch
+        {
+            JsonataFunction { Pattern: { } regex } => MatchesOf(text, regex),
+            JsonataFunction function => MatchesOf(text, function),
+            string { Length: > 0 } part => MatchesOf(text, part),
+            _ => throw new JsonataException("The string to look for is empty or missing."),
+        };
+        return matches.Take(LimitOf(max));
+    }
 
     public static int LimitOf(object? max) => JsonataValues.NumberOf(max) switch
     {
@@ -62,10 +66,18 @@ internal static class JsonataPatterns
         var start = 0;
         foreach (var match in Find(text, matcher, max))
         {
-            var part = with is string template
-                ? matcher is string ? template : Expand(template, match)
-                : (with as JsonataFunction)?.Call(match.Describe(withIndex: true, withRange: true)) as string
-                    ?? throw new JsonataException("The replacement of '$replace' is no string.");
+            var part = with switch
+            {
+                string literal when matcher is string => literal,
+                string template => Expand(template, match),
+                JsonataFunction function => function.Call(match.Describe(withIndex: true, withRange: true)) as string,
+                _ => null,
+            };
+            if (part is null)
+            {
+                throw new JsonataException("The replacement of '$replace' is no string.");
+            }
+
             RuleBudget.SpendOnText(part.Length);
             result.Append(text.AsSpan(start..match.Start)).Append(part);
             start = match.End;
@@ -119,11 +131,19 @@ internal static class JsonataPatterns
 
     private static IEnumerable<JsonataMatch> MatchesOf(string text, JsonataFunction matcher)
     {
-        for (var found = matcher.Apply([text]); found != Nothing; found = (Member(found, "next") as JsonataFunction ?? throw NoMatch()).Apply([]))
+        var found = matcher.Apply([text]);
+        while (found != Nothing)
         {
-            yield return (Member(found, "match"), Member(found, "start"), Member(found, "end")) is (string match, long start, long end)
-                ? new JsonataMatch(match, checked((int)start), checked((int)end), JsonataValues.ListOf(Member(found, "groups")))
-                : throw NoMatch();
+            if ((Member(found, "match"), Member(found, "start"), Member(found, "end")) is not (string match, long start, long end))
+            {
+                throw NoMatch();
+            }
+
+            var groups = JsonataValues.ListOf(Member(found, "groups"));
+            yield return new JsonataMatch(match, checked((int)start), checked((int)end), groups);
+
+            var findNext = Member(found, "next") as JsonataFunction ?? throw NoMatch();
+            found = findNext.Apply([]);
         }
 
         static object? Member(object? value, string name) => value is ValueMap map && map.TryGet(name, out var member) ? member : Nothing;
@@ -143,14 +163,20 @@ internal static class JsonataPatterns
                 continue;
             }
 
+            i++;
+            var group = with[i] == '$' ? -1 : with[i] - '0';
             // Further digits belong to the group number as long as such a group exists.
-            var group = with[++i] == '$' ? -1 : with[i] - '0';
             while (group > 0 && i + 1 < with.Length && char.IsAsciiDigit(with[i + 1]) && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
             {
                 group = (group * 10) + with[++i] - '0';
             }
 
-            var part = group < 0 ? "$" : group == 0 ? match.Text : match.Groups.ElementAtOrDefault(group - 1) as string ?? "";
+            var part = group switch
+            {
+                < 0 => "$",
+                0 => match.Text,
+                _ => match.Groups.ElementAtOrDefault(group - 1) as string ?? "",
+            };
             RuleBudget.SpendOnText(part.Length);
             result.Append(part);
         }
@@ -177,7 +203,8 @@ internal sealed record JsonataMatch(string Text, int Start, int End, IReadOnlyLi
 
         if (withRange)
         {
-            (match["start"], match["end"]) = ((long)Start, (long)End);
+            match["start"] = (long)Start;
+            match["end"] = (long)End;
         }
 
         match["groups"] = Groups;

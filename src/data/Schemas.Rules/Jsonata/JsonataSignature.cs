@@ -17,7 +17,11 @@ internal sealed class JsonataSignature
         {
             var sign = text[at];
             var start = at + 1;
-            at = sign is '(' or '<' ? EndOf(text, at) : at;
+            if (sign is '(' or '<')
+            {
+                at = EndOf(text, at);
+            }
+
             switch (sign)
             {
                 case '-' or '?' or '+' when _parameters.Count > 0:
@@ -42,7 +46,8 @@ internal sealed class JsonataSignature
     /// <exception cref="JsonataException">There is none.</exception>
     public static int EndOf(string text, int start)
     {
-        for (var (at, depth) = (start, 0); at < text.Length; at++)
+        var depth = 0;
+        for (var at = start; at < text.Length; at++)
         {
             depth += text[at] switch { '(' or '<' => 1, ')' or '>' => -1, _ => 0 };
             if (depth == 0)
@@ -71,11 +76,23 @@ internal sealed class JsonataSignature
         var next = 0;
         foreach (var (parameter, count) in _parameters.Zip(counts))
         {
-            // As in JSONata's own engine, later arguments shift left into the place of an omitted optional argument.
-            for (var i = 0; i < Math.Max(count, parameter.Has('-') || next == given.Count ? 1 : 0); i++)
+            var takesContext = parameter.Has('-');
+            if (count == 0 && !takesContext && next < given.Count)
             {
-                var value = count > 0 ? given[next++] : parameter.Has('-') ? context : Nothing;
-                if ((count == 0 && value != Nothing && !parameter.Takes(value)) || !parameter.TakesItemsOf(value))
+                // As in JSONata's own engine, later arguments shift left into the place of an omitted optional argument.
+                continue;
+            }
+
+            var valueIfOmitted = takesContext ? context : Nothing;
+            for (var i = 0; i < Math.Max(count, 1); i++)
+            {
+                var value = valueIfOmitted;
+                if (count > 0)
+                {
+                    value = given[next++];
+                }
+                 var hasUnfitContext = count == 0 && value != Nothing && !parameter.Takes(value);
+                if (hasUnfitContext || !parameter.TakesItemsOf(value))
                 {
                     return null;
                 }

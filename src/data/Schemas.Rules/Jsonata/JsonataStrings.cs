@@ -32,13 +32,10 @@ internal static partial class JsonataStrings
         ["decodeUrl"] = Text(static text => DecodeUrl(text, Reserved)),
         ["decodeUrlComponent"] = Text(static text => DecodeUrl(text, "")),
         ["substring"] = Text("nn?", static (text, a) => Part(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
-        ["substringBefore"] = Text("s", static (text, a) => IndexOf(text, a[1]) is >= 0 and var at ? text[..at] : text),
-        ["substringAfter"] = Text("s", static (text, a) => IndexOf(text, a[1]) is >= 0 and var at ? text[(at + ((string)a[1]!).Length)..] : text),
-        ["pad"] = Text("ns?", static (text, a) => (JsonataValues.NumberOf(a[1]) ?? 0) is var width && Math.Abs(width) <= MaxPadding
-            ? Pad(text, (int)width, a[2] is string { Length: > 0 } with ? with : " ")
-            : null),
-        ["contains"] = Text("(sf)", static (text, a) =>
-            a[1] is JsonataFunction ? JsonataPatterns.Find(text, a[1], Nothing).Any() : a[1] == Nothing ? Nothing : IndexOf(text, a[1]) >= 0),
+        ["substringBefore"] = Text("s", static (text, a) => SubstringBefore(text, a[1])),
+        ["substringAfter"] = Text("s", static (text, a) => SubstringAfter(text, a[1])),
+        ["pad"] = Text("ns?", static (text, a) => PadWithinLimit(text, JsonataValues.NumberOf(a[1]) ?? 0, a[2] as string)),
+        ["contains"] = Text("(sf)", static (text, a) => ContainsMatch(text, a[1])),
         ["split"] = Text("(sf)n?", static (text, a) => JsonataList.Array(
             (a[1] is "" ? text.EnumerateRunes().Select(rune => rune.ToString())
                 : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.LimitOf(a[2])))),
@@ -55,6 +52,34 @@ internal static partial class JsonataStrings
         new($"s-{others}", a => apply((string)a[0]!, a));
 
     private static int IndexOf(string text, object? part) => part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
+
+    private static string SubstringBefore(string text, object? separator)
+    {
+        var index = IndexOf(text, separator);
+        return index < 0 ? text : text[..index];
+    }
+
+    private static string SubstringAfter(string text, object? separator)
+    {
+        var index = IndexOf(text, separator);
+        return index < 0 ? text : text[(index + ((string)separator!).Length)..];
+    }
+
+    private static object ContainsMatch(string text, object? matcher)
+    {
+        if (matcher is JsonataFunction)
+        {
+            return JsonataPatterns.Find(text, matcher, Nothing).Any();
+        }
+
+        return matcher == Nothing ? Nothing : IndexOf(text, matcher) >= 0;
+    }
+
+    private static string? PadWithinLimit(string text, double width, string? filler)
+    {
+        var characters = string.IsNullOrEmpty(filler) ? " " : filler;
+        return Math.Abs(width) <= MaxPadding ? Pad(text, (int)width, characters) : null;
+    }
 
     private static string EncodeUrl(string text, string kept) => string.Concat(Utf8.GetBytes(text).Select(value =>
         char.IsAsciiLetterOrDigit((char)value) || kept.Contains((char)value, StringComparison.Ordinal)

@@ -13,13 +13,13 @@ internal static class JsonataText
     /// <summary>Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.</summary>
     public static string OfNumber(double number)
     {
-        if (number == 0 || !double.IsFinite(number))
+        if (!double.IsFinite(number))
         {
-            if (number != 0)
-            {
-                throw new JsonataException("A number is out of range.");
-            }
+            throw new JsonataException("A number is out of range.");
+        }
 
+        if (number == 0)
+        {
             return "0";
         }
 
@@ -49,17 +49,27 @@ internal static class JsonataText
         return value switch
         {
             null => json.Append("null"),
-            bool flag => json.Append(flag ? "true" : "false"),
+            true => json.Append("true"),
+            false => json.Append("false"),
             string text => Quote(json, text),
-            // Round non-integers to 15 significant digits, so that 0.1 + 0.2 gives 0.3.
-            double number => json.Append(OfNumber(
-                double.IsInteger(number) ? number
-                    : double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture))),
+            double number => json.Append(OfNumber(RoundFraction(number))),
             long or ulong => json.Append(CultureInfo.InvariantCulture, $"{value}"),
             ValueMap map => WriteAll(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
             IReadOnlyList<object?> list => WriteAll(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
-            _ => json.Append(value is JsonataFunction ? "\"\"" : "null"),
+            JsonataFunction => json.Append("\"\""),
+            _ => json.Append("null"),
         };
+    }
+
+    /// <summary>Rounds non-integers to 15 significant digits, so that 0.1 + 0.2 gives 0.3.</summary>
+    private static double RoundFraction(double number)
+    {
+        if (double.IsInteger(number))
+        {
+            return number;
+        }
+
+        return double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
     }
 
     private static StringBuilder WriteAll(
@@ -80,10 +90,20 @@ internal static class JsonataText
                 json.Append('\n').Append(' ', 2 * (depth + 1));
             }
 
-            Write(name is null ? json : Quote(json, name).Append(pretty ? ": " : ":"), value, pretty, depth + 1);
+            if (name is not null)
+            {
+                Quote(json, name).Append(pretty ? ": " : ":");
+            }
+
+            Write(json, value, pretty, depth + 1);
         }
 
-        return (pretty && json.Length > start ? json.Append('\n').Append(' ', 2 * depth) : json).Append(brackets[1]);
+        if (pretty && json.Length > start)
+        {
+            json.Append('\n').Append(' ', 2 * depth);
+        }
+
+        return json.Append(brackets[1]);
     }
 
     private static StringBuilder Quote(StringBuilder json, string text)
@@ -93,13 +113,23 @@ internal static class JsonataText
         {
             var character = text[i];
             var escape = "\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal);
-            _ = character switch
+            if (escape >= 0)
             {
-                _ when escape >= 0 => json.Append('\\').Append("\"\\bfnrt"[escape]),
-                _ when char.IsSurrogatePair(text, i) => json.Append(character).Append(text[++i]),
-                _ when character < ' ' || char.IsSurrogate(character) => json.Append(CultureInfo.InvariantCulture, $@"\u{(int)character:x4}"),
-                _ => json.Append(character),
-            };
+                json.Append('\\').Append("\"\\bfnrt"[escape]);
+            }
+            else if (char.IsSurrogatePair(text, i))
+            {
+                json.Append(text, i, 2);
+                i++;
+            }
+            else if (character < ' ' || char.IsSurrogate(character))
+            {
+                json.Append(CultureInfo.InvariantCulture, $@"\u{(int)character:x4}");
+            }
+            else
+            {
+                json.Append(character);
+            }
         }
 
         return json.Append('"');

@@ -51,22 +51,47 @@ internal static class JsonataValues
     /// <summary>
     /// Converts an integral double to a long. JSONata has only one number type, so equal numbers must have the same representation.
     /// </summary>
-    public static object Simplify(double number) => number == Math.Truncate(number) && Math.Abs(number) < 9007199254740992 ? (object)(long)number
-        : double.IsFinite(number) ? number
-        : throw new JsonataException("A number is out of range.");
+    public static object Simplify(double number)
+    {
+        if (!double.IsFinite(number))
+        {
+            throw new JsonataException("A number is out of range.");
+        }
+
+        // From 2^53 on, a double no longer holds every integer.
+        if (double.IsInteger(number) && Math.Abs(number) < 9007199254740992)
+        {
+            return (long)number;
+        }
+
+        return number;
+    }
 
     public static double? NumberOf(object? value) => value is long or ulong or double ? Convert.ToDouble(value, CultureInfo.InvariantCulture) : null;
 
-    public static object Negate(object? value) => value is long number && number != long.MinValue
-        ? (object)-number
-        : Simplify(-NumberOf(value) ?? throw new JsonataException("'-' needs a number."));
+    public static object Negate(object? value)
+    {
+        if (value is long integer && integer != long.MinValue)
+        {
+            return -integer;
+        }
+
+        var number = NumberOf(value) ?? throw new JsonataException("'-' needs a number.");
+        return Simplify(-number);
+    }
 
     public static IReadOnlyList<object?> ListOf(object? value) => value == Nothing ? [] : value as IReadOnlyList<object?> ?? [value];
 
     /// <summary>Reduces an empty sequence to Nothing, and a sequence of one value to that value.</summary>
-    public static object? Collapse(object? value) => value is JsonataList { IsFound: true, KeepsArray: false } found
-        ? found.Count switch { 0 => Nothing, 1 => found[0], _ => found }
-        : value;
+    public static object? Collapse(object? value)
+    {
+        if (value is JsonataList { IsFound: true, KeepsArray: false } found)
+        {
+            return found.Count switch { 0 => Nothing, 1 => found[0], _ => found };
+        }
+
+        return value;
+    }
 
     /// <summary>
     /// A stable merge sort. The comparison may throw, and .NET's sort would catch and rethrow that exception, which uses up the stack if an
@@ -82,9 +107,19 @@ internal static class JsonataValues
         var left = Sort([.. items.Take(items.Count / 2)], compare);
         var right = Sort([.. items.Skip(items.Count / 2)], compare);
         var sorted = new List<T>(items.Count);
-        for (var (i, j) = (0, 0); i < left.Count || j < right.Count;)
+        var i = 0;
+        var j = 0;
+        while (i < left.Count || j < right.Count)
         {
-            sorted.Add(j == right.Count || (i < left.Count && compare(left[i], right[j]) <= 0) ? left[i++] : right[j++]);
+            var takesLeft = j == right.Count || (i < left.Count && compare(left[i], right[j]) <= 0);
+            if (takesLeft)
+            {
+                sorted.Add(left[i++]);
+            }
+            else
+            {
+                sorted.Add(right[j++]);
+            }
         }
 
         return sorted;

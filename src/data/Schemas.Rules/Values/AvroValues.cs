@@ -274,8 +274,20 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
     private static bool TryGetWhole(AvroKind kind, object? value, out long number)
     {
-        number = value is long whole ? whole : value is ulong and <= long.MaxValue ? (long)(ulong)value : -1;
-        return (value is long || number >= 0) && (kind == AvroKind.Long || number is >= int.MinValue and <= int.MaxValue);
+        switch (value)
+        {
+            case long signed:
+                number = signed;
+                break;
+            case ulong unsigned when unsigned <= long.MaxValue:
+                number = (long)unsigned;
+                break;
+            default:
+                number = 0;
+                return false;
+        }
+
+        return kind == AvroKind.Long || number is >= int.MinValue and <= int.MaxValue;
     }
 
     /// <summary>Infers the union branch of a value: for a record from its name, for other values from their type. -1 if no branch fits.</summary>
@@ -298,7 +310,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 case (AvroKind.Fixed, byte[] bytes) when bytes.Length == part.Size:
                 case (AvroKind.Record, ValueMap record) when record.Keys.All(key => key is string field && part.FindField(field) >= 0):
                 case (AvroKind.Float or AvroKind.Double, long or ulong or double):
-                    best = best < 0 ? i : best;
+                    // These can hold the value, but a later branch may be of exactly its type.
+                    if (best < 0)
+                    {
+                        best = i;
+                    }
+
                     break;
             }
         }

@@ -116,7 +116,13 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         switch (node.Kind, value)
         {
             case (JsonSchemaKind.AllOf or JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _):
-                var parts = json[node.Kind switch { JsonSchemaKind.AllOf => "allOf", JsonSchemaKind.AnyOf => "anyOf", _ => "oneOf" }]?.Items ?? [];
+                var keyword = node.Kind switch
+                {
+                    JsonSchemaKind.AllOf => "allOf",
+                    JsonSchemaKind.AnyOf => "anyOf",
+                    _ => "oneOf",
+                };
+                var parts = json[keyword]?.Items ?? [];
                 foreach (var part in parts.Where(part => part["$ref"] is not null && Fits(node.At(part), value, depth + 1)))
                 {
                     ShowTags(part, value, place);

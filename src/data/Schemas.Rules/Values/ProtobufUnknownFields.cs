@@ -60,7 +60,8 @@ internal static class ProtobufUnknownFields
             }
 
             decoder.TryReadContent(number, wire, depth, out var content);
-            if (!messages.Remove(PlaceOf(field, content, counts), out var old) && field.IsRepeated)
+            var existedBefore = messages.Remove(PlaceOf(field, content, counts), out var old);
+            if (!existedBefore && field.IsRepeated)
             {
                 throw Lost(shape);
             }
@@ -122,11 +123,22 @@ internal static class ProtobufUnknownFields
     }
 
     /// <summary>Entries of a map are distinguished by their keys, and items of a list by their positions.</summary>
-    private static (int Number, string Item) PlaceOf(ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts) => (
-        field.Number,
-        field.IsMap ? KeyOf(content)
-        : field.IsRepeated ? (counts[field.Number] = counts.GetValueOrDefault(field.Number) + 1).ToString(CultureInfo.InvariantCulture)
-        : "");
+    private static (int Number, string Item) PlaceOf(ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts)
+    {
+        if (field.IsMap)
+        {
+            return (field.Number, KeyOf(content));
+        }
+
+        if (!field.IsRepeated)
+        {
+            return (field.Number, "");
+        }
+
+        var position = counts.GetValueOrDefault(field.Number) + 1;
+        counts[field.Number] = position;
+        return (field.Number, position.ToString(CultureInfo.InvariantCulture));
+    }
 
     /// <returns>Empty for the default key, which writers may leave out.</returns>
     private static string KeyOf(ReadOnlySpan<byte> entry)

@@ -114,9 +114,15 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
                 message[field.Name] = changed;
             }
 
-            object? Change(object? one) => !field.IsMessage ? change(place, one)
-                : one is ValueMap inner && field.Message is { } type ? ChangeFields(type, inner, change)
-                : one;
+            object? Change(object? item)
+            {
+                if (!field.IsMessage)
+                {
+                    return change(place, item);
+                }
+
+                return item is ValueMap inner && field.Message is { } type ? ChangeFields(type, inner, change) : item;
+            }
         }
 
         return message;
@@ -205,10 +211,18 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     /// </summary>
     private static object OfUnsigned(ulong bits) => bits <= long.MaxValue ? (long)bits : bits;
 
-    private static Absent? AbsentOf(ProtoShape shape, string name) =>
-        shape.Find(name) is >= 0 and var position && shape.Fields[position] is var field && field.Name == name
-            ? new Absent(DefaultOf(field))
-            : null;
+    private static Absent? AbsentOf(ProtoShape shape, string name)
+    {
+        var position = shape.Find(name);
+        if (position < 0)
+        {
+            return null;
+        }
+
+        // The shape also finds a field by its JSON name, which expressions cannot use.
+        var field = shape.Fields[position];
+        return field.Name == name ? new Absent(DefaultOf(field)) : null;
+    }
 
     private static object? DefaultOf(ProtoFieldShape field) => field switch
     {

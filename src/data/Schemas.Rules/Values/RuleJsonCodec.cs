@@ -24,7 +24,7 @@ internal static class RuleJsonCodec
             case JsonValueKind.Array:
                 return json.EnumerateArray().Select(Read).ToList();
             case JsonValueKind.Number:
-                return json.TryGetInt64(out var whole) ? (object)whole : json.TryGetUInt64(out var large) ? (object)large : ReadReal(json);
+                return ReadNumber(json);
             case JsonValueKind.String:
                 return JsonValues.TextOf(json);
             default:
@@ -99,12 +99,25 @@ internal static class RuleJsonCodec
         }
     }
 
-    private static object ReadReal(JsonElement json)
+    private static object ReadNumber(JsonElement json)
     {
+        if (json.TryGetInt64(out var signed))
+        {
+            return signed;
+        }
+
+        if (json.TryGetUInt64(out var unsigned))
+        {
+            return unsigned;
+        }
+
         var number = json.GetDouble();
         var text = json.GetRawText();
-        return double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture))
-            ? number
-            : ExactTexts.Keep(number, text);
+        if (double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture)))
+        {
+            return number;
+        }
+
+        return ExactTexts.Keep(number, text);
     }
 }

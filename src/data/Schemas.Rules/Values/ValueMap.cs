@@ -41,11 +41,16 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     public void KeepBranch(object field, object union, int branch) => (_branches ??= [])[field] = (union, this[field], branch);
 
     /// <returns>The remembered union branch; -1 if there is none, or if the value has been replaced since.</returns>
-    public int FindBranch(object field, object union, object? value) =>
-        _branches is not null && _branches.TryGetValue(field, out var kept)
-            && ReferenceEquals(kept.Union, union) && ReferenceEquals(kept.Value, value)
-            ? kept.Branch
-            : -1;
+    public int FindBranch(object field, object union, object? value)
+    {
+        if (_branches is not null && _branches.TryGetValue(field, out var kept)
+            && ReferenceEquals(kept.Union, union) && ReferenceEquals(kept.Value, value))
+        {
+            return kept.Branch;
+        }
+
+        return -1;
+    }
 
     private sealed class ValueComparer : IEqualityComparer<object?>
     {

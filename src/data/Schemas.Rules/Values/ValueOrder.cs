@@ -38,8 +38,8 @@ internal static class ValueOrder
     {
         (long a, long b) => a.CompareTo(b),
         (ulong a, ulong b) => a.CompareTo(b),
-        (long a, ulong b) => a < 0 ? -1 : ((ulong)a).CompareTo(b),
-        (ulong a, long b) => b < 0 ? 1 : a.CompareTo((ulong)b),
+        (long a, ulong b) => ((Int128)a).CompareTo((Int128)b),
+        (ulong a, long b) => ((Int128)a).CompareTo((Int128)b),
         (double a, double b) => double.IsNaN(a) || double.IsNaN(b) ? null : a.CompareTo(b),
         // As in CEL, a whole number is rounded to a double before it is compared with one.
         (double, _) or (_, double) => CompareNumbers(Convert.ToDouble(left, null), Convert.ToDouble(right, null)),

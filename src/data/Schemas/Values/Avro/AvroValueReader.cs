@@ -82,7 +82,8 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
         }
 
         // The choice has no field for null.
-        var chosen = union.FindBranch("null") is >= 0 and var none && none < index ? index - 1 : index;
+        var nullBranch = union.FindBranch("null");
+        var chosen = nullBranch >= 0 && nullBranch < index ? index - 1 : index;
         var choice = new object?[type.Fields.Count];
         choice[chosen] = Read(branch, type.Fields[chosen].Type);
         return form.OfFields(type, choice);
@@ -130,15 +131,18 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
                 object? key, value;
                 if (schema.Kind == AvroKind.Map)
                 {
-                    (key, value) = (Encoding.UTF8.GetString(_from.ReadString()), Read(item, type.Item!));
+                    key = Encoding.UTF8.GetString(_from.ReadString());
+                    value = Read(item, type.Item!);
                 }
                 else if (item.Fields[0].Name == AvroNames.Key)
                 {
-                    (key, value) = (Read(item.Fields[0].Type, type.Key!), Read(item.Fields[1].Type, type.Item!));
+                    key = Read(item.Fields[0].Type, type.Key!);
+                    value = Read(item.Fields[1].Type, type.Item!);
                 }
                 else
                 {
-                    (value, key) = (Read(item.Fields[0].Type, type.Item!), Read(item.Fields[1].Type, type.Key!));
+                    value = Read(item.Fields[0].Type, type.Item!);
+                    key = Read(item.Fields[1].Type, type.Key!);
                 }
 
                 map[key ?? throw new FormatException("A map has null for a key.")] = value;

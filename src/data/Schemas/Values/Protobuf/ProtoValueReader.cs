@@ -43,11 +43,13 @@ internal sealed class ProtoValueReader(ValueForm form)
             }
             else if (field.IsMap)
             {
-                ReadEntry(field, ContentOf(ref decoder, number, wire, depth), depth + 1, values[field.Place] ??= new Dictionary<object, object?>());
+                values[field.Place] ??= new Dictionary<object, object?>();
+                ReadEntry(field, ContentOf(ref decoder, number, wire, depth), depth + 1, values[field.Place]!);
             }
             else if (field.IsList)
             {
-                ReadItems(field, ref decoder, wire, depth, (List<object?>)(values[field.Place] ??= new List<object?>()));
+                values[field.Place] ??= new List<object?>();
+                ReadItems(field, ref decoder, wire, depth, (List<object?>)values[field.Place]!);
             }
             else if (field.Member < 0)
             {
@@ -85,8 +87,15 @@ internal sealed class ProtoValueReader(ValueForm form)
     private void ReadEntry(ProtoFieldPlan field, ReadOnlySpan<byte> data, int depth, object map)
     {
         var entry = ReadFields(field.Message!, data, depth);
-        ((Dictionary<object, object?>)map)[entry[0] ?? throw new FormatException("A map has an entry without a key.")] =
-            entry[1] ?? (form.Rules.IsConnect ? ReadMessage(field.Message!.Fields[1], [], depth) : null);
+        var key = entry[0] ?? throw new FormatException("A map has an entry without a key.");
+        var value = entry[1];
+        if (value is null && form.Rules.IsConnect)
+        {
+            // Connect's maps cannot hold null, so an absent message is read as an empty one.
+            value = ReadMessage(field.Message!.Fields[1], [], depth);
+        }
+
+        ((Dictionary<object, object?>)map)[key] = value;
     }
 
     private void ReadItems(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> to)
