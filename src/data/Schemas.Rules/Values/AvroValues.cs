@@ -79,27 +79,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
         switch (type.Kind)
         {
-            case AvroKind.Null:
-                from.ReadNull();
-                return null;
-            case AvroKind.Boolean:
-                return from.ReadBoolean();
-            case AvroKind.Int:
-                return (long)from.ReadInt();
-            case AvroKind.Long:
-                return from.ReadLong();
-            case AvroKind.Float:
-                return (double)from.ReadFloat();
-            case AvroKind.Double:
-                return from.ReadDouble();
-            case AvroKind.String:
-                return Encoding.UTF8.GetString(from.ReadString());
-            case AvroKind.Bytes:
-                return from.ReadBytes().ToArray();
             case AvroKind.Fixed:
                 return from.ReadFixed(type.Size).ToArray();
-            case AvroKind.Enum:
-                return type.Symbols[from.ReadSymbol(type.Symbols.Count)];
             case AvroKind.Union:
                 return Read(type.Parts[from.ReadBranch(type.Parts.Count)], ref from, depth + 1);
             case AvroKind.Record:
@@ -122,7 +103,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 }
 
                 return list;
-            default:
+            case AvroKind.Map:
                 var map = new ValueMap();
                 for (var left = from.ReadBlock(); left > 0; left = from.ReadBlock())
                 {
@@ -133,6 +114,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 }
 
                 return map;
+            default:
+                return WidenNumber(AvroValueReader.ReadScalar(type, ref from));
         }
     }
 

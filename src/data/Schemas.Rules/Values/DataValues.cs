@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
@@ -101,6 +102,15 @@ internal abstract class DataValues(IJsonCodec? codec)
         using var document = JsonDocument.Parse(text.WrittenMemory, Deep);
         codec.Write(document.RootElement, destination);
     }
+
+    /// <summary>Widens a scalar as the readers of <c>Schemas</c> return it: expressions have only 64-bit numbers.</summary>
+    [return: NotNullIfNotNull(nameof(scalar))]
+    protected static object? WidenNumber(object? scalar) => scalar switch
+    {
+        int number => (long)number,
+        float number => (double)number,
+        _ => scalar,
+    };
 
     /// <summary>Applies the change to every scalar field, including those in lists and nested records. The value is changed in place.</summary>
     public abstract object? ChangeFields(object? value, FieldChange change);

@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.Globalization;
+
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -196,20 +196,17 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     private static object KeyOf(ProtoFieldShape field, string text) =>
         field.Kind == ProtoKind.String ? text : OfBits(field, ProtoScalars.ParseKey(field, text));
 
-    private static object OfBits(ProtoFieldShape field, ulong bits) => field.Kind switch
+    private static object OfBits(ProtoFieldShape field, ulong bits)
     {
-        ProtoKind.Bool => bits != 0,
-        ProtoKind.Double => BitConverter.UInt64BitsToDouble(bits),
-        ProtoKind.Float => (double)BitConverter.UInt32BitsToSingle((uint)bits),
-        ProtoKind.Enum => (long)(int)bits,
-        ProtoKind.UInt32 or ProtoKind.UInt64 or ProtoKind.Fixed32 or ProtoKind.Fixed64 => OfUnsigned(bits),
-        _ => long.Parse(ProtoScalars.TextOf(field, bits), CultureInfo.InvariantCulture),
-    };
+        // An unsigned value becomes CEL's int if it fits, so that expressions can mix it with plain numbers.
+        // Confluent's clients do the same.
+        if (field.Kind is ProtoKind.UInt64 or ProtoKind.Fixed64 && bits > long.MaxValue)
+        {
+            return bits;
+        }
 
-    /// <summary>
-    /// Converts an unsigned value to CEL's int if it fits, so that expressions can mix it with plain numbers. Confluent's clients do the same.
-    /// </summary>
-    private static object OfUnsigned(ulong bits) => bits <= long.MaxValue ? (long)bits : bits;
+        return WidenNumber(ProtoValueReader.DecodeScalar(field.Kind, bits));
+    }
 
     private static Absent? AbsentOf(ProtoShape shape, string name)
     {

@@ -30,27 +30,38 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
         return value;
     }
 
+    /// <summary>Reads a value of a primitive type, or an enum as its symbol. Ignores logical types.</summary>
+    /// <exception cref="FormatException">The data is damaged.</exception>
+    public static object? ReadScalar(AvroType schema, ref AvroDecoder from)
+    {
+        if (schema.Kind == AvroKind.Null)
+        {
+            from.ReadNull();
+            return null;
+        }
+
+        return schema.Kind switch
+        {
+            AvroKind.Boolean => from.ReadBoolean(),
+            AvroKind.Int => from.ReadInt(),
+            AvroKind.Long => from.ReadLong(),
+            AvroKind.Float => from.ReadFloat(),
+            AvroKind.Double => from.ReadDouble(),
+            AvroKind.String => Encoding.UTF8.GetString(from.ReadString()),
+            AvroKind.Bytes => from.ReadBytes().ToArray(),
+            AvroKind.Enum => schema.Symbols[from.ReadSymbol(schema.Symbols.Count)],
+            _ => throw new ArgumentException($"{schema.Kind} is not a scalar type.", nameof(schema)),
+        };
+    }
+
     private object? Read(AvroType schema, DataType type)
     {
         switch (schema.Kind)
         {
-            case AvroKind.Null:
-                _from.ReadNull();
-                return null;
-            case AvroKind.Boolean:
-                return _from.ReadBoolean();
-            case AvroKind.Int:
-                return type.Kind == DataKind.Int32 ? _from.ReadInt() : form.OfNumber(type, _from.ReadInt());
-            case AvroKind.Long:
-                return type.Kind == DataKind.Int64 ? _from.ReadLong() : form.OfNumber(type, _from.ReadLong());
-            case AvroKind.Float:
-                return _from.ReadFloat();
-            case AvroKind.Double:
-                return _from.ReadDouble();
-            case AvroKind.String:
-                return Encoding.UTF8.GetString(_from.ReadString());
-            case AvroKind.Enum:
-                return schema.Symbols[_from.ReadSymbol(schema.Symbols.Count)];
+            case AvroKind.Int when type.Kind != DataKind.Int32:
+                return form.OfNumber(type, _from.ReadInt());
+            case AvroKind.Long when type.Kind != DataKind.Int64:
+                return form.OfNumber(type, _from.ReadLong());
             case AvroKind.Bytes:
                 return OfBytes(_from.ReadBytes(), type);
             case AvroKind.Fixed:
@@ -64,8 +75,10 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
                 return ReadBranch(schema, type);
             case AvroKind.Record:
                 return ReadRecord(schema, type);
-            default:
+            case AvroKind.Array or AvroKind.Map:
                 return type.Kind == DataKind.Map ? ReadMap(schema, type) : ReadList(schema.Parts[0], type.Item!);
+            default:
+                return ReadScalar(schema, ref _from);
         }
     }
 

@@ -16,6 +16,19 @@ internal sealed class ProtoValueReader(ValueForm form)
     public object Read(ProtoMessagePlan message, DataType type, ReadOnlySpan<byte> data, int depth) =>
         form.OfFields(type, ReadFields(message, data, depth));
 
+    /// <summary>Decodes a number or a boolean. An enum becomes its number, and an unsigned 64-bit integer wraps around.</summary>
+    public static object DecodeScalar(ProtoKind kind, ulong bits) => kind switch
+    {
+        ProtoKind.Double => BitConverter.UInt64BitsToDouble(bits),
+        ProtoKind.Float => BitConverter.UInt32BitsToSingle((uint)bits),
+        ProtoKind.Bool => bits != 0,
+        ProtoKind.UInt32 or ProtoKind.Fixed32 => (long)(uint)bits,
+        ProtoKind.SInt64 => (long)(bits >> 1) ^ -(long)(bits & 1),
+        ProtoKind.Int64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64 => (long)bits,
+        ProtoKind.SInt32 => (int)((uint)bits >> 1) ^ -(int)(bits & 1),
+        _ => (int)bits,
+    };
+
     private static void Check(bool isRead)
     {
         if (!isRead)
@@ -201,25 +214,12 @@ internal sealed class ProtoValueReader(ValueForm form)
 
     private object OfBits(ProtoFieldPlan field, ulong bits)
     {
-        switch (field.Shape.Kind)
+        if (field.Shape.Kind == ProtoKind.Enum)
         {
-            case ProtoKind.Double:
-                return BitConverter.UInt64BitsToDouble(bits);
-            case ProtoKind.Float:
-                return BitConverter.UInt32BitsToSingle((uint)bits);
-            case ProtoKind.Bool:
-                return bits != 0;
-            case ProtoKind.Enum:
-                return field.Shape.Enum!.NameOf((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
-            case ProtoKind.UInt32 or ProtoKind.Fixed32:
-                return (long)(uint)bits;
-            case ProtoKind.SInt64:
-                return (long)(bits >> 1) ^ -(long)(bits & 1);
-            case ProtoKind.Int64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64:
-                return (long)bits;
+            return field.Shape.Enum!.NameOf((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
         }
 
-        var number = field.Shape.Kind == ProtoKind.SInt32 ? (int)((uint)bits >> 1) ^ -(int)(bits & 1) : (int)bits;
-        return field.Type.Kind == DataKind.Int32 ? number : form.OfNumber(field.Type, number);
+        var value = DecodeScalar(field.Shape.Kind, bits);
+        return value is int number && field.Type.Kind != DataKind.Int32 ? form.OfNumber(field.Type, number) : value;
     }
 }
