@@ -4,6 +4,7 @@ using Akka.Event;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
@@ -179,6 +180,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             }
 
             _latest = delta.Apply(offset, _epoch);
+            if (Invariant.Enabled) ControllerInvariants.CheckDecision(delta, _latest, Invariant.Check);
             _isDiskFull = false;
             return (offset, null);
         }

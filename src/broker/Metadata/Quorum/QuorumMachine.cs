@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
@@ -47,6 +48,7 @@ public sealed partial class QuorumMachine
     private long _writtenVersion;
     private long _lastToken;
     private long _now;
+    private QuorumState? _checkedState;
 
     /// <summary>When the current role times out: the election has failed, or the leader has been silent for too long.</summary>
     private long _roleEndsMs;
@@ -291,7 +293,38 @@ public sealed partial class QuorumMachine
             }
         }
         while (Role != before);
+
+        if (Invariant.Enabled) CheckInvariants();
     }
+
+    private void CheckInvariants()
+    {
+        var state = CaptureState();
+        QuorumInvariants.CheckStep(_checkedState ?? state, state, Invariant.Check);
+        _checkedState = state;
+    }
+
+    internal QuorumState CaptureState() => new()
+    {
+        Self = _self.Key,
+        Role = Role,
+        Epoch = Epoch,
+        Vote = _election.Voted,
+        LeaderId = LeaderId,
+        IsElectionStateDurable = IsElectionStateDurable,
+        HasParkedResponses = _parkedResponses.Count > 0,
+        HasRequestsForLeader = _parkedFetches.Count > 0 || _voterChange is not null,
+        HasLostRecords = _log.Lost is not null,
+        LogStartOffset = _log.StartOffset,
+        SnapshotEndOffset = _log.Snapshot?.EndOffset ?? 0,
+        HighWatermark = HighWatermark,
+        FlushedOffset = _log.FlushedOffset,
+        LogEndOffset = _log.EndOffset,
+        LastLogEpoch = _log.LastEpoch,
+        EpochStartOffset = _leadership?.EpochStart,
+        VoterCount = _log.Voters.Count,
+        VotersOffset = _log.VotersOffset,
+    };
 
     /// <summary>Changes the election state. Outgoing messages wait until a new epoch or vote is on disk, but not for a new leader id.</summary>
     private void SetElection(ElectionState state)
@@ -327,6 +360,7 @@ public sealed partial class QuorumMachine
 
     private void Send(RequestSlot slot, QuorumPeer to, IRequestMessage request)
     {
+        if (Invariant.Enabled) Invariant.Check(IsElectionStateDurable);
         var token = ++_lastToken;
         slot.Sent(token);
         _outputs.Add(new QuorumOutput.Send(token, to, request));
@@ -335,8 +369,8 @@ public sealed partial class QuorumMachine
     /// <summary>Appends this leader's own batch, which is stamped here.</summary>
     private void AppendOwn(Memory<byte> batch)
     {
-        Model.RecordBatchHeader.SetBaseOffset(batch.Span, _log.EndOffset);
-        Model.RecordBatchHeader.SetLeaderEpoch(batch.Span, Epoch);
+        RecordBatchHeader.SetBaseOffset(batch.Span, _log.EndOffset);
+        RecordBatchHeader.SetLeaderEpoch(batch.Span, Epoch);
         AppendToLog(batch);
         CompleteParkedFetches();
     }

@@ -159,14 +159,15 @@ public sealed class ControllerActorTests : TestKit
         var image = Images.WithBrokers((1, null), (2, null))
             .Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.Leaving(1));
         var reported = new RecordingLog();
-        var controller = Sys.ActorOf(ControllerActor.Props(_log, image, Decisions.Context() with { Logger = reported }, "cluster", epoch: 3));
+        var log = new ScriptedLog(image.Offset + 1);
+        var controller = Sys.ActorOf(ControllerActor.Props(log, image, Decisions.Context() with { Logger = reported }, "cluster", epoch: 3));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
-        await _log.AppendedAsync();
-        var change = Assert.IsType<PartitionChangeRecord>(Assert.Single(Assert.Single(_log.Batches)));
+        await log.AppendedAsync();
+        var change = Assert.IsType<PartitionChangeRecord>(Assert.Single(Assert.Single(log.Batches)));
         Assert.Equal((2, "2,1"), (change.Leader, string.Join(',', change.Replicas!)));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
         await controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
-        Assert.Single(_log.Batches);
+        Assert.Single(log.Batches);
         Assert.Contains("Broker 1 cannot be emptied of its last 1 replicas", Assert.Single(reported.Lines));
         Assert.EndsWith("(controller epoch 3)", reported.Lines.Single());
     }
