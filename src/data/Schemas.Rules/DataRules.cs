@@ -53,9 +53,9 @@ public sealed class DataRules
     /// <inheritdoc cref="Of(RegisteredSchema, RuleMode)" path="/returns"/>
     internal static DataRules? Select(RegisteredSchema schema, RuleMode mode, Func<SchemaRule, bool> wanted)
     {
-        var meant = (schema.Rules?.DomainRules.Concat(schema.Rules.EncodingRules) ?? [])
+        var applicable = (schema.Rules?.DomainRules.Concat(schema.Rules.EncodingRules) ?? [])
             .Where(rule => (rule.Mode == mode || rule.Mode == RuleMode.WriteRead) && wanted(rule));
-        var rules = meant.ToList();
+        var rules = applicable.ToList();
         if (mode == RuleMode.Read)
         {
             // Reading undoes the transforms of writing, so it runs them in reverse order.

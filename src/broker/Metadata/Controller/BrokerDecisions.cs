@@ -119,8 +119,8 @@ public static class RegisterBrokerDecision
     {
         var address = request.Listeners.Find(listener => listener.Name == BrokerEndPoint.ClusterListener);
         return before.IncarnationId != request.IncarnationId
-            && before.EndPoint(BrokerEndPoint.ClusterListener) is { } held
-            && (held.Host, held.Port) != (address?.Host, address?.Port);
+            && before.EndPoint(BrokerEndPoint.ClusterListener) is { } previousAddress
+            && (previousAddress.Host, previousAddress.Port) != (address?.Host, address?.Port);
     }
 
     private static RegisterBrokerRecord Registration(BrokerRegistrationRequest request, long epoch) => new()

@@ -133,11 +133,11 @@ public static class AlterConfigsDecision
                 return (ErrorCode.InvalidConfig, kept);
             }
 
-            if (Apply(target, change, altered) is { } wrong)
+            if (Apply(target, change, altered) is { } problem)
             {
                 // Kafka validates the settings of brokers and client metrics at an earlier stage than those of topics, and with another error code.
                 var isEarly = target.Type is ConfigResourceType.Broker or ConfigResourceType.ClientMetrics;
-                return (isEarly ? ErrorCode.InvalidRequest : ErrorCode.InvalidConfig, wrong);
+                return (isEarly ? ErrorCode.InvalidRequest : ErrorCode.InvalidConfig, problem);
             }
         }
 
@@ -230,7 +230,7 @@ public static class AlterConfigsDecision
 
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {
-        ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
+        ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var problem) => (ErrorCode.InvalidTopicException, problem),
         ConfigResourceType.Topic => null,
         ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest,
             "The request names no group. Groups have no shared default settings."),
@@ -311,12 +311,12 @@ public static class AlterConfigsDecision
             return $"Unknown operation {(sbyte)change.Operation} on {change.Name}.";
         }
 
-        var wrong = target.Type == ConfigResourceType.Topic ? TopicSettingRules.Check(change.Name, value) : definition.Check(value);
-        if (wrong is null)
+        var problem = target.Type == ConfigResourceType.Topic ? TopicSettingRules.Check(change.Name, value) : definition.Check(value);
+        if (problem is null)
         {
             altered[change.Name] = definition.ToStored(value!);
         }
 
-        return wrong;
+        return problem;
     }
 }

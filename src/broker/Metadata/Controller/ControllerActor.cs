@@ -81,10 +81,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         Receive<SweepTokens>(_ => Do(TokenDecisions.Sweep));
         var began = Stopwatch.GetTimestamp();
         var balancer = new Balancer(() => Stopwatch.GetElapsedTime(began), what => BalancerEvents.Progress(context.Logger, what, epoch));
-        var returns = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(began));
+        var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(began));
         Receive<BalanceReplicas>(_ =>
         {
-            Do(returns.Reconcile);
+            Do(leaderRestorer.Reconcile);
             Do(balancer.Reconcile);
         });
     }

@@ -16,34 +16,34 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
 
     /// <summary>The wanted partition with its eligible replicas, computed from its previous state and its new ISR and replicas.</summary>
     /// <param name="mayLack">A replica that may have lost records.</param>
-    public PartitionRegistration Follow(string topic, PartitionRegistration was, PartitionRegistration wanted, int mayLack)
+    public PartitionRegistration Follow(string topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
     {
         if (minInSyncReplicas is null || wanted.Isr.Length >= Math.Min(minInSyncReplicas(topic), wanted.Replicas.Length))
         {
             return wanted with { EligibleLeaderReplicas = [], LastKnownElr = [] };
         }
 
-        var held = was.EligibleLeaderReplicas.Union(was.Isr);
+        var completeReplicas = previous.EligibleLeaderReplicas.Union(previous.Isr);
         return wanted with
         {
             EligibleLeaderReplicas =
-                [.. held.Where(replica => replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica))],
-            LastKnownElr = wanted.Isr.IsEmpty ? LastToLead(was) : was.LastKnownElr,
+                [.. completeReplicas.Where(replica => replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica))],
+            LastKnownElr = wanted.Isr.IsEmpty ? LastToLead(previous) : previous.LastKnownElr,
         };
     }
 
-    private static ImmutableArray<int> LastToLead(PartitionRegistration was)
+    private static ImmutableArray<int> LastToLead(PartitionRegistration previous)
     {
-        if (was.Leader != PartitionRegistration.NoLeader)
+        if (previous.Leader != PartitionRegistration.NoLeader)
         {
-            return [was.Leader];
+            return [previous.Leader];
         }
 
-        if (!was.LastKnownElr.IsEmpty)
+        if (!previous.LastKnownElr.IsEmpty)
         {
-            return was.LastKnownElr;
+            return previous.LastKnownElr;
         }
 
-        return [.. was.Isr.Concat(was.EligibleLeaderReplicas).Take(1)];
+        return [.. previous.Isr.Concat(previous.EligibleLeaderReplicas).Take(1)];
     }
 }

@@ -23,18 +23,18 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// keep its last member.
     /// </summary>
     public IEnumerable<IMessage> BrokerLeft(int brokerId) =>
-        from one in All()
-        where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId
-        let change = Move(one.Topic, one.Index, one.Partition, one.Partition with { Isr = Without(one.Partition.Isr, brokerId) })
+        from entry in All()
+        where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId
+        let change = Move(entry.Topic, entry.Index, entry.Partition, entry.Partition with { Isr = Without(entry.Partition.Isr, brokerId) })
         where change is not null
         select change;
 
     /// <summary>The broker may have lost records. It is eligible nowhere and leaves each ISR, unless the ISR must keep its last member.</summary>
     public IEnumerable<IMessage> BrokerLostRecords(int brokerId) =>
-        from one in All()
-        where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId || one.Partition.EligibleLeaderReplicas.Contains(brokerId)
-        let wanted = one.Partition with { Isr = Without(one.Partition.Isr, brokerId) }
-        let change = Move(one.Topic, one.Index, one.Partition, wanted, mayLack: brokerId)
+        from entry in All()
+        where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId || entry.Partition.EligibleLeaderReplicas.Contains(brokerId)
+        let wanted = entry.Partition with { Isr = Without(entry.Partition.Isr, brokerId) }
+        let change = Move(entry.Topic, entry.Index, entry.Partition, wanted, mayLack: brokerId)
         where change is not null
         select change;
 
@@ -42,10 +42,10 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// Some of the broker's log directories are offline. The replicas in them lose leadership and leave the ISR, unless it must keep its last member.
     /// </summary>
     public IEnumerable<IMessage> DirectoriesFailed(int brokerId) =>
-        from one in All()
-        where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId
-        where !image.HasOnlineReplica(one.Partition, brokerId)
-        let change = ReplicaFailed(one.Topic, one.Index, one.Partition, brokerId)
+        from entry in All()
+        where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId
+        where !image.HasOnlineReplica(entry.Partition, brokerId)
+        let change = ReplicaFailed(entry.Topic, entry.Index, entry.Partition, brokerId)
         where change is not null
         select change;
 
@@ -56,71 +56,71 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
 
     /// <summary>The broker may lead again: elects leaders for its partitions that have none.</summary>
     public IEnumerable<IMessage> OnBrokerActive(int brokerId) =>
-        from one in All()
-        where one.Partition.Leader == PartitionRegistration.NoLeader && one.Partition.Replicas.Contains(brokerId)
-        let change = Change(one.Topic, one.Index, one.Partition, one.Partition.Isr)
+        from entry in All()
+        where entry.Partition.Leader == PartitionRegistration.NoLeader && entry.Partition.Replicas.Contains(brokerId)
+        let change = Change(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
         where change is not null
         select change;
 
     /// <summary>Elects leaders for the partitions that have none, after unclean elections were allowed.</summary>
     public IEnumerable<IMessage> ElectMissingLeaders() =>
-        from one in All()
-        where one.Partition.Leader == PartitionRegistration.NoLeader
-        let change = Change(one.Topic, one.Index, one.Partition, one.Partition.Isr)
+        from entry in All()
+        where entry.Partition.Leader == PartitionRegistration.NoLeader
+        let change = Change(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
         where change is not null
         select change;
 
     /// <summary>Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an empty ISR.</summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
-        from one in All()
-        where !one.Partition.EligibleLeaderReplicas.IsEmpty || !one.Partition.LastKnownElr.IsEmpty
-        let wanted = one.Partition with { Isr = eligible.IsEnabled || !one.Partition.Isr.IsEmpty ? one.Partition.Isr : one.Partition.Holders }
-        let change = Move(one.Topic, one.Index, one.Partition, wanted)
+        from entry in All()
+        where !entry.Partition.EligibleLeaderReplicas.IsEmpty || !entry.Partition.LastKnownElr.IsEmpty
+        let wanted = entry.Partition with { Isr = eligible.IsEnabled || !entry.Partition.Isr.IsEmpty ? entry.Partition.Isr : entry.Partition.Holders }
+        let change = Move(entry.Topic, entry.Index, entry.Partition, wanted)
         where change is not null
         select change;
 
     /// <summary>Sets a partition's ISR and elects a leader if necessary. Completes a reassignment whose new replicas are all in sync.</summary>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? Change(TopicImage topic, int index, PartitionRegistration was, ImmutableArray<int> isr) =>
-        Move(topic, index, was, was with { Isr = isr });
+    public PartitionChangeRecord? Change(TopicImage topic, int index, PartitionRegistration previous, ImmutableArray<int> isr) =>
+        Move(topic, index, previous, previous with { Isr = isr });
 
     /// <summary>Sets a partition's replicas, ISR or both, and elects a leader if necessary.</summary>
     /// <param name="wanted">
-    /// Differs from <paramref name="was"/> only in the replicas (also adding and removing), the ISR and the leader recovery state.
+    /// Differs from <paramref name="previous"/> only in the replicas (also adding and removing), the ISR and the leader recovery state.
     /// </param>
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? Move(TopicImage topic, int index, PartitionRegistration was, PartitionRegistration wanted, int mayLack = Nobody)
+    public PartitionChangeRecord? Move(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
     {
-        var withEligibleReplicas = eligible.Follow(topic.Name, was, Reassignment.EndIfDone(wanted), mayLack);
-        var withLeader = ElectLeader(topic, was, withEligibleReplicas, mayLack);
-        return Record(topic, index, was, withLeader);
+        var withEligibleReplicas = eligible.Follow(topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);
+        var withLeader = ElectLeader(topic, previous, withEligibleReplicas, mayLack);
+        return Record(topic, index, previous, withLeader);
     }
 
     /// <summary>Keeps the leader if it can. Otherwise tries the ISR, the eligible replicas, and an unclean election.</summary>
-    private PartitionRegistration ElectLeader(TopicImage topic, PartitionRegistration was, PartitionRegistration wanted, int mayLack)
+    private PartitionRegistration ElectLeader(TopicImage topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
     {
-        if (wanted.Isr.Contains(was.Leader) && MayLead(was, was.Leader))
+        if (wanted.Isr.Contains(previous.Leader) && MayLead(previous, previous.Leader))
         {
-            return wanted with { Leader = was.Leader };
+            return wanted with { Leader = previous.Leader };
         }
 
-        var inSyncLeader = FirstToLead(was, wanted, wanted.Isr.Contains);
+        var inSyncLeader = FirstToLead(previous, wanted, wanted.Isr.Contains);
         if (inSyncLeader != PartitionRegistration.NoLeader)
         {
             return wanted with { Leader = inSyncLeader };
         }
 
-        var eligibleLeader = FirstToLead(was, wanted, wanted.EligibleLeaderReplicas.Contains);
+        var eligibleLeader = FirstToLead(previous, wanted, wanted.EligibleLeaderReplicas.Contains);
         if (eligibleLeader != PartitionRegistration.NoLeader)
         {
             // An eligible replica holds all committed records. Later records on other replicas were never acknowledged
             // to an acks=all producer.
-            return eligible.Follow(topic.Name, was, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
+            return eligible.Follow(topic.Name, previous, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
         }
 
         // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
-        var uncleanLeader = FirstToLead(was, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
+        var uncleanLeader = FirstToLead(previous, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
         if (uncleanLeader == PartitionRegistration.NoLeader)
         {
             return wanted with { Leader = PartitionRegistration.NoLeader };
@@ -141,27 +141,27 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// first replica starts empty in a working directory.
     /// </summary>
     /// <returns>Null if a replica may still have records: its directory works, or its broker is absent.</returns>
-    public PartitionChangeRecord? AcceptLoss(TopicImage topic, int index, PartitionRegistration was)
+    public PartitionChangeRecord? AcceptLoss(TopicImage topic, int index, PartitionRegistration previous)
     {
-        if (!was.Replicas.All(replica => mayLead(replica) && !image.HasOnlineReplica(was, replica) && !image.Brokers[replica].LogDirectories.IsEmpty))
+        if (!previous.Replicas.All(replica => mayLead(replica) && !image.HasOnlineReplica(previous, replica) && !image.Brokers[replica].LogDirectories.IsEmpty))
         {
             return null;
         }
 
-        var first = was.Replicas[0];
-        var placed = was with { Directories = was.Directories.SetItem(0, image.Brokers[first].LogDirectories[0]) };
+        var first = previous.Replicas[0];
+        var placed = previous with { Directories = previous.Directories.SetItem(0, image.Brokers[first].LogDirectories[0]) };
         var record = Move(topic, index, placed, placed with { Isr = [first] });
         record?.Directories = [.. placed.Directories];
         return record;
     }
 
     /// <summary>Makes the preferred replica the leader, if it can lead and does not yet.</summary>
-    public PartitionChangeRecord? Prefer(TopicImage topic, int index, PartitionRegistration was)
+    public PartitionChangeRecord? Prefer(TopicImage topic, int index, PartitionRegistration previous)
     {
-        var preferred = was.Replicas[0];
-        if (preferred != was.Leader && was.Isr.Contains(preferred) && MayLead(was, preferred))
+        var preferred = previous.Replicas[0];
+        if (preferred != previous.Leader && previous.Isr.Contains(preferred) && MayLead(previous, preferred))
         {
-            return Record(topic, index, was, was with { Leader = preferred });
+            return Record(topic, index, previous, previous with { Leader = preferred });
         }
 
         return null;
@@ -172,22 +172,22 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// be full too. A follower leaves the ISR at once; its leader would remove it only after <c>replica.lag.time.max.ms</c>.
     /// </summary>
     /// <returns>Null if no other replica can take over.</returns>
-    public PartitionChangeRecord? OnDiskFull(TopicImage topic, int index, PartitionRegistration was, int replica)
+    public PartitionChangeRecord? OnDiskFull(TopicImage topic, int index, PartitionRegistration previous, int replica)
     {
-        if (was.Leader != replica)
+        if (previous.Leader != replica)
         {
-            if (was.Leader != PartitionRegistration.NoLeader && was.Isr.Contains(was.Leader))
+            if (previous.Leader != PartitionRegistration.NoLeader && previous.Isr.Contains(previous.Leader))
             {
-                return Change(topic, index, was, was.Isr.Remove(replica));
+                return Change(topic, index, previous, previous.Isr.Remove(replica));
             }
 
             return null;
         }
 
-        var at = was.Replicas.IndexOf(replica);
-        var next = was.Replicas.Skip(at + 1).Concat(was.Replicas.Take(at)).Where(other => was.Isr.Contains(other) && MayLead(was, other))
+        var at = previous.Replicas.IndexOf(replica);
+        var next = previous.Replicas.Skip(at + 1).Concat(previous.Replicas.Take(at)).Where(other => previous.Isr.Contains(other) && MayLead(previous, other))
             .Append(PartitionRegistration.NoLeader).First();
-        return next != PartitionRegistration.NoLeader ? Record(topic, index, was, was with { Leader = next }) : null;
+        return next != PartitionRegistration.NoLeader ? Record(topic, index, previous, previous with { Leader = next }) : null;
     }
 
     private IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> All() =>
@@ -209,13 +209,13 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>Whether the broker may lead and its replica's log directory is online.</summary>
-    private bool MayLead(PartitionRegistration was, int brokerId) => mayLead(brokerId) && image.HasOnlineReplica(was, brokerId);
+    private bool MayLead(PartitionRegistration previous, int brokerId) => mayLead(brokerId) && image.HasOnlineReplica(previous, brokerId);
 
-    private int FirstToLead(PartitionRegistration was, PartitionRegistration wanted, Func<int, bool> isCandidate)
+    private int FirstToLead(PartitionRegistration previous, PartitionRegistration wanted, Func<int, bool> isCandidate)
     {
         foreach (var replica in wanted.Replicas)
         {
-            if (isCandidate(replica) && MayLead(was, replica))
+            if (isCandidate(replica) && MayLead(previous, replica))
             {
                 return replica;
             }
@@ -224,37 +224,37 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return PartitionRegistration.NoLeader;
     }
 
-    private PartitionChangeRecord? Record(TopicImage topic, int index, PartitionRegistration was, PartitionRegistration wanted)
+    private PartitionChangeRecord? Record(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted)
     {
         var record = new PartitionChangeRecord
         {
             TopicId = topic.Id,
             PartitionId = index,
-            Isr = Changed(was.Isr, wanted.Isr),
-            Replicas = Changed(was.Replicas, wanted.Replicas),
-            AddingReplicas = Changed(was.AddingReplicas, wanted.AddingReplicas),
-            RemovingReplicas = Changed(was.RemovingReplicas, wanted.RemovingReplicas),
-            EligibleLeaderReplicas = Changed(was.EligibleLeaderReplicas, wanted.EligibleLeaderReplicas),
-            LastKnownElr = Changed(was.LastKnownElr, wanted.LastKnownElr),
+            Isr = Changed(previous.Isr, wanted.Isr),
+            Replicas = Changed(previous.Replicas, wanted.Replicas),
+            AddingReplicas = Changed(previous.AddingReplicas, wanted.AddingReplicas),
+            RemovingReplicas = Changed(previous.RemovingReplicas, wanted.RemovingReplicas),
+            EligibleLeaderReplicas = Changed(previous.EligibleLeaderReplicas, wanted.EligibleLeaderReplicas),
+            LastKnownElr = Changed(previous.LastKnownElr, wanted.LastKnownElr),
         };
         if (record.Replicas is { } replicas)
         {
-            record.Directories = replicas.ConvertAll(id => was.Replicas.Contains(id) ? was.DirectoryOf(id) : OnlyDirectoryOf(id));
+            record.Directories = replicas.ConvertAll(id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : OnlyDirectoryOf(id));
         }
 
         // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue in the old one.
-        if (wanted.Leader != was.Leader || was.Replicas.Any(replica => !wanted.Replicas.Contains(replica)))
+        if (wanted.Leader != previous.Leader || previous.Replicas.Any(replica => !wanted.Replicas.Contains(replica)))
         {
             record.Leader = wanted.Leader;
         }
         else if (
             record is { Isr: null, Replicas: null, AddingReplicas: null, RemovingReplicas: null, EligibleLeaderReplicas: null, LastKnownElr: null }
-            && wanted.LeaderRecoveryState == was.LeaderRecoveryState)
+            && wanted.LeaderRecoveryState == previous.LeaderRecoveryState)
         {
             return null;
         }
 
-        if (wanted.LeaderRecoveryState != was.LeaderRecoveryState)
+        if (wanted.LeaderRecoveryState != previous.LeaderRecoveryState)
         {
             record.LeaderRecoveryState = wanted.LeaderRecoveryState;
         }
@@ -264,6 +264,6 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
 
     private Guid OnlyDirectoryOf(int brokerId) => image.Brokers.GetValueOrDefault(brokerId)?.OnlyDirectory ?? DirectoryIds.Unassigned;
 
-    private static List<int>? Changed(ImmutableArray<int> was, ImmutableArray<int> wanted) =>
-        wanted.AsSpan().SequenceEqual(was.AsSpan()) ? null : [.. wanted];
+    private static List<int>? Changed(ImmutableArray<int> previous, ImmutableArray<int> wanted) =>
+        wanted.AsSpan().SequenceEqual(previous.AsSpan()) ? null : [.. wanted];
 }

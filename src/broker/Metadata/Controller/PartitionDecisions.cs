@@ -130,12 +130,12 @@ public static class AlterPartitionDecision
     /// Whether a replica may be in the ISR. It may not if its broker restarted or was fenced since the leader last saw it, or if its log directory is
     /// offline: it may have lost records.
     /// </summary>
-    private static bool IsEligible(MetadataImage image, PartitionRegistration partition, AlterPartitionRequest.BrokerState one) =>
-        image.Brokers.TryGetValue(one.BrokerId, out var broker)
+    private static bool IsEligible(MetadataImage image, PartitionRegistration partition, AlterPartitionRequest.BrokerState replica) =>
+        image.Brokers.TryGetValue(replica.BrokerId, out var broker)
         && !broker.Fenced
         && !broker.InControlledShutdown
-        && broker.IsOnline(partition.DirectoryOf(one.BrokerId))
-        && (one.BrokerEpoch == UncheckedEpoch || one.BrokerEpoch == broker.Epoch);
+        && broker.IsOnline(partition.DirectoryOf(replica.BrokerId))
+        && (replica.BrokerEpoch == UncheckedEpoch || replica.BrokerEpoch == broker.Epoch);
 
     private static AlterPartitionResponse.PartitionData Rejected(AlterPartitionRequest.PartitionData partition, ErrorCode error) =>
         new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error, Isr = [] };

@@ -16,22 +16,22 @@ public static class AlterClientQuotasDecision
         var seen = new HashSet<QuotaEntity>();
         foreach (var entry in request.Entries)
         {
-            var (entity, wrong) = QuotaEntity.Of([.. entry.Entity.Select(part => (part.EntityType, part.EntityName))]);
-            if (wrong is null)
+            var (entity, problem) = QuotaEntity.Of([.. entry.Entity.Select(part => (part.EntityType, part.EntityName))]);
+            if (problem is null)
             {
                 var isFirstMention = seen.Add(entity!);
-                wrong = isFirstMention ? Check(entity!, entry.Ops) : "Each entity must appear at most once.";
+                problem = isFirstMention ? Check(entity!, entry.Ops) : "Each entity must appear at most once.";
             }
 
-            if (wrong is null)
+            if (problem is null)
             {
                 records.AddRange(Changes(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
             }
 
             response.Entries.Add(new()
             {
-                ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest,
-                ErrorMessage = ErrorText.Clip(wrong),
+                ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
+                ErrorMessage = ErrorText.Clip(problem),
                 Entity = entry.Entity.ConvertAll(
                     part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
             });

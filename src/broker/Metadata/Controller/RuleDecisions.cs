@@ -22,13 +22,13 @@ public static class CreateAclsDecision
             var rule = new AccessRule(
                 (ResourceType)creation.ResourceType, creation.ResourceName, (RulePattern)creation.ResourcePatternType,
                 creation.Principal, creation.Host, (Operation)creation.Operation, (RulePermission)creation.PermissionType);
-            var wrong = rule.Check() ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
+            var problem = rule.Check() ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
             response.Results.Add(new()
             {
-                ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest,
-                ErrorMessage = ErrorText.Clip(wrong) ?? "",
+                ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
+                ErrorMessage = ErrorText.Clip(problem) ?? "",
             });
-            if (wrong is null && known.Add(rule))
+            if (problem is null && known.Add(rule))
             {
                 records.Add(new AccessControlEntryRecord
                 {
@@ -60,15 +60,15 @@ public static class DeleteAclsDecision
             var filter = new RuleFilter(
                 asked.ResourceTypeFilter, asked.ResourceNameFilter, asked.PatternTypeFilter, asked.PrincipalFilter,
                 asked.HostFilter, asked.Operation, asked.PermissionType);
-            if (filter.Check() is { } wrong)
+            if (filter.Check() is { } problem)
             {
-                response.FilterResults.Add(new() { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = wrong });
+                response.FilterResults.Add(new() { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem });
                 continue;
             }
 
-            var taken = image.Access.Rules.Where(rule => filter.Takes(rule.Value)).ToList();
-            removed.UnionWith(taken.Select(rule => rule.Key));
-            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = taken.ConvertAll(rule => Matching(rule.Value)) });
+            var matching = image.Access.Rules.Where(rule => filter.Takes(rule.Value)).ToList();
+            removed.UnionWith(matching.Select(rule => rule.Key));
+            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = matching.ConvertAll(rule => Matching(rule.Value)) });
         }
 
         if (removed.Count > CreateAclsDecision.MaxRules)

@@ -98,9 +98,9 @@ public static class CreateTopicsDecision
     {
         foreach (var config in topic.Configs)
         {
-            if (TopicSettingRules.Check(config.Name, config.Value) is { } wrong)
+            if (TopicSettingRules.Check(config.Name, config.Value) is { } problem)
             {
-                return wrong;
+                return problem;
             }
         }
 

@@ -99,10 +99,10 @@ internal sealed class AccessDelta(AccessImage image)
 
     private void Replay(ClientQuotaRecord record)
     {
-        var (entity, wrong) = QuotaEntity.Of([.. record.Entity.Select(part => (part.EntityType, part.EntityName))]);
+        var (entity, problem) = QuotaEntity.Of([.. record.Entity.Select(part => (part.EntityType, part.EntityName))]);
         if (entity is null)
         {
-            throw new InvalidDataException($"The metadata log has a quota that is for nothing: {wrong}");
+            throw new InvalidDataException($"The metadata log has a quota that is for nothing: {problem}");
         }
 
         var quotas = _quotas.GetValueOrDefault(entity) ?? ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);

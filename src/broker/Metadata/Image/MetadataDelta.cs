@@ -292,12 +292,12 @@ public sealed class MetadataDelta(MetadataImage image)
     private void Replay(BrokerRegistrationChangeRecord record)
     {
         // Kafka's encoding of the two flags: -1 clears, 0 leaves as it is, 1 sets.
-        static bool Flag(sbyte change, bool current) => change == 0 ? current : change > 0;
+        static bool ApplyFlagChange(sbyte change, bool current) => change == 0 ? current : change > 0;
         var old = BrokerOf(record.BrokerId);
         _brokers[record.BrokerId] = old with
         {
-            Fenced = Flag(record.Fenced, old.Fenced),
-            InControlledShutdown = Flag(record.InControlledShutdown, old.InControlledShutdown),
+            Fenced = ApplyFlagChange(record.Fenced, old.Fenced),
+            InControlledShutdown = ApplyFlagChange(record.InControlledShutdown, old.InControlledShutdown),
             LogDirectories = record.LogDirs is { Count: > 0 } ? [.. record.LogDirs] : old.LogDirectories,
             CordonedDirectories = ReplaceIfSet(old.CordonedDirectories, record.CordonedLogDirs),
         };

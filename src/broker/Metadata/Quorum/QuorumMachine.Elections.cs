@@ -41,8 +41,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>The leader's address: from the message, or else from the voter set in the log.</summary>
-    private QuorumPeer? PeerOf(int leaderId, QuorumPeer? said) =>
-        leaderId < 0 ? null : said ?? _log.Voters.Find(leaderId)?.Peer;
+    private QuorumPeer? PeerOf(int leaderId, QuorumPeer? reportedEndpoint) =>
+        leaderId < 0 ? null : reportedEndpoint ?? _log.Voters.Find(leaderId)?.Peer;
 
     private void EnterUnattached()
     {
@@ -180,19 +180,19 @@ public sealed partial class QuorumMachine
 
     private void OnVote(long requestId, VoteRequest request)
     {
-        if (QuorumMessages.Partition(request) is not { } asked)
+        if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
             _outputs.Add(new QuorumOutput.Drop(requestId));
             return;
         }
 
-        var error = CheckSender(request.ClusterId, request.VoterId, asked.VoterDirectoryId);
+        var error = CheckSender(request.ClusterId, request.VoterId, partitionRequest.VoterDirectoryId);
         var granted = false;
         if (error == ErrorCode.None)
         {
-            AdoptEpochAndLeader(asked.ReplicaEpoch, null);
-            error = asked.ReplicaEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
-            granted = error == ErrorCode.None && TryGrant(asked);
+            AdoptEpochAndLeader(partitionRequest.ReplicaEpoch, null);
+            error = partitionRequest.ReplicaEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
+            granted = error == ErrorCode.None && TryGrant(partitionRequest);
         }
 
         Respond(requestId, VoteResponseOf(error, granted));
@@ -214,15 +214,15 @@ public sealed partial class QuorumMachine
     private static ErrorCode ToTopLevelError(ErrorCode error) =>
         error == ErrorCode.InconsistentClusterId ? error : ErrorCode.None;
 
-    private bool TryGrant(VoteRequest.PartitionData asked)
+    private bool TryGrant(VoteRequest.PartitionData partitionRequest)
     {
-        var candidate = new ReplicaKey(asked.ReplicaId, asked.ReplicaDirectoryId);
-        if (!_log.IsCoveredBy(asked.LastOffsetEpoch, asked.LastOffset))
+        var candidate = new ReplicaKey(partitionRequest.ReplicaId, partitionRequest.ReplicaDirectoryId);
+        if (!_log.IsCoveredBy(partitionRequest.LastOffsetEpoch, partitionRequest.LastOffset))
         {
             return false;
         }
 
-        if (asked.PreVote)
+        if (partitionRequest.PreVote)
         {
             // A replica that leads, or whose leader serves it, refuses pre-votes: no election is needed.
             return Role != QuorumRole.Leader && !(Role == QuorumRole.Follower && _hasFetchedFromLeader);
@@ -251,8 +251,8 @@ public sealed partial class QuorumMachine
 
     private void OnVoteResponse(QuorumOutput.Send sent, VoteRequest request, VoteResponse? response)
     {
-        var asked = QuorumMessages.Partition(request)!;
-        var voter = new ReplicaKey(request.VoterId, asked.VoterDirectoryId);
+        var partitionRequest = QuorumMessages.Partition(request)!;
+        var voter = new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId);
         var isCurrent = _tally.SlotOf(voter).TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         if (response is not { ErrorCode: ErrorCode.None } || QuorumMessages.Partition(response) is not { } result)
         {
@@ -266,11 +266,11 @@ public sealed partial class QuorumMachine
         }
 
         // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again would abort every election.
-        var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+        var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
+        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
         var leader = result.VoteGranted ? null : PeerOf(result.LeaderId, reportedLeader);
         AdoptEpochAndLeader(result.LeaderEpoch, leader);
-        var isCampaign = Role == (asked.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate) && asked.ReplicaEpoch == Epoch;
+        var isCampaign = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate) && partitionRequest.ReplicaEpoch == Epoch;
         if (!isCurrent || !isCampaign || result.ErrorCode != ErrorCode.None)
         {
             return;

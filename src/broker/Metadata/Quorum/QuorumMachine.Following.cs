@@ -141,8 +141,8 @@ public sealed partial class QuorumMachine
         }
 
         var leaderId = result.CurrentLeader.LeaderId;
-        var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, (ushort)said.Port);
+        var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
+        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, (ushort)reportedEndpoint.Port);
         AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
         if (!isCurrent || result.ErrorCode != ErrorCode.None || !IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch))
         {
@@ -244,18 +244,18 @@ public sealed partial class QuorumMachine
 
     private void OnBegin(long requestId, BeginQuorumEpochRequest request)
     {
-        if (QuorumMessages.Partition(request) is not { } begun)
+        if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
             _outputs.Add(new QuorumOutput.Drop(requestId));
             return;
         }
 
-        var error = CheckSender(request.ClusterId, request.VoterId, begun.VoterDirectoryId);
+        var error = CheckSender(request.ClusterId, request.VoterId, partitionRequest.VoterDirectoryId);
         if (error == ErrorCode.None)
         {
-            var said = request.LeaderEndpoints is [var first, ..] ? new QuorumPeer(begun.LeaderId, first.Host, first.Port) : (QuorumPeer?)null;
-            AdoptEpochAndLeader(begun.LeaderEpoch, PeerOf(begun.LeaderId, said));
-            error = begun.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
+            var reportedEndpoint = request.LeaderEndpoints is [var first, ..] ? new QuorumPeer(partitionRequest.LeaderId, first.Host, first.Port) : (QuorumPeer?)null;
+            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, PeerOf(partitionRequest.LeaderId, reportedEndpoint));
+            error = partitionRequest.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
         }
 
         Respond(requestId, new BeginQuorumEpochResponse
@@ -273,7 +273,7 @@ public sealed partial class QuorumMachine
     /// <summary>The leader resigned. Its first preferred successor starts an election soon; each later one waits longer.</summary>
     private void OnEnd(long requestId, EndQuorumEpochRequest request)
     {
-        if (QuorumMessages.Partition(request) is not { } ended)
+        if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
             _outputs.Add(new QuorumOutput.Drop(requestId));
             return;
@@ -282,15 +282,15 @@ public sealed partial class QuorumMachine
         var error = CheckSender(request.ClusterId, -1, Guid.Empty);
         if (error == ErrorCode.None)
         {
-            AdoptEpochAndLeader(ended.LeaderEpoch, null);
-            error = ended.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
+            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, null);
+            error = partitionRequest.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
         }
 
-        if (error == ErrorCode.None && Role == QuorumRole.Follower && ended.LeaderId == LeaderId)
+        if (error == ErrorCode.None && Role == QuorumRole.Follower && partitionRequest.LeaderId == LeaderId)
         {
-            var rank = ended.PreferredCandidates.FindIndex(
+            var rank = partitionRequest.PreferredCandidates.FindIndex(
                 candidate => candidate.CandidateId == _self.Key.Id && candidate.CandidateDirectoryId == _self.Key.DirectoryId);
-            var place = rank < 0 ? ended.PreferredCandidates.Count : rank;
+            var place = rank < 0 ? partitionRequest.PreferredCandidates.Count : rank;
             _hasFetchedFromLeader = false;
             // Wait until the other voters know of the resignation too. Before that they would refuse the pre-vote.
             _roleEndsMs = Math.Min(_roleEndsMs, _now + _settings.RetryBackoffMs + (place * (long)_settings.ElectionBackoffMaxMs));

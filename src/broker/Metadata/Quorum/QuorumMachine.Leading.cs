@@ -128,32 +128,32 @@ public sealed partial class QuorumMachine
 
     private void OnBeginResponse(QuorumOutput.Send sent, BeginQuorumEpochRequest request, BeginQuorumEpochResponse? response)
     {
-        var begun = QuorumMessages.Partition(request)!;
+        var partitionRequest = QuorumMessages.Partition(request)!;
         var isReached = response is not null;
-        if (Role == QuorumRole.Leader && begun.LeaderEpoch == Epoch)
+        if (Role == QuorumRole.Leader && partitionRequest.LeaderEpoch == Epoch)
         {
-            _leadership!.Of(new ReplicaKey(request.VoterId, begun.VoterDirectoryId)).Begin
+            _leadership!.Of(new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId)).Begin
                 .TryEnd(sent.Token, _now + (isReached ? _settings.FetchTimeoutMs / 2 : _settings.RetryBackoffMs));
         }
 
         if (response is { ErrorCode: ErrorCode.None } && QuorumMessages.Partition(response) is { } result)
         {
-            var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-            QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+            var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
+            QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
             AdoptEpochAndLeader(result.LeaderEpoch, PeerOf(result.LeaderId, reportedLeader));
         }
     }
 
     private void OnFetch(long requestId, FetchRequest request)
     {
-        if (QuorumMessages.Partition(request) is not { } asked)
+        if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
             _outputs.Add(new QuorumOutput.Drop(requestId));
             return;
         }
 
-        var rejected = FetchError(request.ClusterId, request.ReplicaState.ReplicaId, asked.CurrentLeaderEpoch);
-        if (rejected is null && asked.FetchOffset < 0)
+        var rejected = FetchError(request.ClusterId, request.ReplicaState.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        if (rejected is null && partitionRequest.FetchOffset < 0)
         {
             rejected = ErrorCode.InvalidRequest;
         }
@@ -166,14 +166,14 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var replica = new ReplicaKey(request.ReplicaState.ReplicaId, asked.ReplicaDirectoryId);
-        var isOutOfReach = _log.IsOutOfReach(asked.LastFetchedEpoch, asked.FetchOffset);
-        var end = _log.EndOf(asked.LastFetchedEpoch);
-        var diverges = isOutOfReach || end.Epoch != asked.LastFetchedEpoch || end.EndOffset < asked.FetchOffset;
+        var replica = new ReplicaKey(request.ReplicaState.ReplicaId, partitionRequest.ReplicaDirectoryId);
+        var isOutOfReach = _log.IsOutOfReach(partitionRequest.LastFetchedEpoch, partitionRequest.FetchOffset);
+        var end = _log.EndOf(partitionRequest.LastFetchedEpoch);
+        var diverges = isOutOfReach || end.Epoch != partitionRequest.LastFetchedEpoch || end.EndOffset < partitionRequest.FetchOffset;
         var isKnown = false;
         if (replica.Id >= 0)
         {
-            long? ackedOffset = diverges ? null : asked.FetchOffset;
+            long? ackedOffset = diverges ? null : partitionRequest.FetchOffset;
             isKnown = _leadership!.Fetched(
                 replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
         }
@@ -186,7 +186,7 @@ public sealed partial class QuorumMachine
 
         AdvanceHighWatermark();
         var maxWaitMs = isKnown ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
-        ServeOrPark(new ParkedFetch(requestId, replica, asked, Math.Min(request.MaxBytes, _settings.FetchMaxBytes), _now + maxWaitMs));
+        ServeOrPark(new ParkedFetch(requestId, replica, partitionRequest, Math.Min(request.MaxBytes, _settings.FetchMaxBytes), _now + maxWaitMs));
     }
 
     private FetchResponse Diverging(EpochEnd end)

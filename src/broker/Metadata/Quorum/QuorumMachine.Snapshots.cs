@@ -149,8 +149,8 @@ public sealed partial class QuorumMachine
         }
 
         var leaderId = result.CurrentLeader.LeaderId;
-        var said = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        QuorumPeer? reportedLeader = said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port);
+        var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
+        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
         AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
         if (isCurrent && IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch) && WantsPieces)
         {
@@ -183,15 +183,15 @@ public sealed partial class QuorumMachine
 
     private void OnFetchSnapshot(long requestId, FetchSnapshotRequest request)
     {
-        if (QuorumMessages.Partition(request) is not { } asked)
+        if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
             _outputs.Add(new QuorumOutput.Drop(requestId));
             return;
         }
 
-        var snapshot = new SnapshotId(asked.SnapshotId.EndOffset, asked.SnapshotId.Epoch);
-        var error = asked.Position < 0 ? ErrorCode.PositionOutOfRange : FetchError(request.ClusterId, request.ReplicaId, asked.CurrentLeaderEpoch);
-        var response = PieceResponseOf(error ?? ErrorCode.None, asked);
+        var snapshot = new SnapshotId(partitionRequest.SnapshotId.EndOffset, partitionRequest.SnapshotId.Epoch);
+        var error = partitionRequest.Position < 0 ? ErrorCode.PositionOutOfRange : FetchError(request.ClusterId, request.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        var response = PieceResponseOf(error ?? ErrorCode.None, partitionRequest);
         if (error is not null)
         {
             response.ErrorCode = ToTopLevelError(error.Value);
@@ -201,15 +201,15 @@ public sealed partial class QuorumMachine
 
         if (request.ReplicaId >= 0)
         {
-            var replica = new ReplicaKey(request.ReplicaId, asked.ReplicaDirectoryId);
+            var replica = new ReplicaKey(request.ReplicaId, partitionRequest.ReplicaDirectoryId);
             _leadership!.Fetched(replica, _log.Voters.Contains(replica), ackedOffset: null, _log.EndOffset, _now, _settings.MaxReplicas);
         }
 
         var maxBytes = Math.Clamp(request.MaxBytes, 1, _settings.FetchMaxBytes);
-        _outputs.Add(new QuorumOutput.RespondWithSnapshot(requestId, response, snapshot, asked.Position, maxBytes));
+        _outputs.Add(new QuorumOutput.RespondWithSnapshot(requestId, response, snapshot, partitionRequest.Position, maxBytes));
     }
 
-    private FetchSnapshotResponse PieceResponseOf(ErrorCode error, FetchSnapshotRequest.PartitionSnapshot asked) => new()
+    private FetchSnapshotResponse PieceResponseOf(ErrorCode error, FetchSnapshotRequest.PartitionSnapshot partitionRequest) => new()
     {
         Topics = [new()
         {
@@ -217,9 +217,9 @@ public sealed partial class QuorumMachine
             Partitions = [new()
             {
                 ErrorCode = error,
-                SnapshotId = new() { EndOffset = asked.SnapshotId.EndOffset, Epoch = asked.SnapshotId.Epoch },
+                SnapshotId = new() { EndOffset = partitionRequest.SnapshotId.EndOffset, Epoch = partitionRequest.SnapshotId.Epoch },
                 CurrentLeader = new() { LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch },
-                Position = asked.Position,
+                Position = partitionRequest.Position,
                 UnalignedRecords = Records.Empty,
             }],
         }],

@@ -59,8 +59,8 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
 
     private ElectionState Parse(JsonNode? json)
     {
-        int Number(string name) => json?[name]?.GetValue<int>() ?? throw new FormatException($"it has no {name}");
-        var version = Number("data_version");
+        int ReadNumber(string name) => json?[name]?.GetValue<int>() ?? throw new FormatException($"it has no {name}");
+        var version = ReadNumber("data_version");
         if (version is < 0 or > CurrentVersion)
         {
             throw new FormatException($"version {version} is not known");
@@ -72,10 +72,10 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
             throw new FormatException("it has no valid votedDirectoryId");
         }
 
-        var leader = Number("leaderId");
-        var voted = Number("votedId");
+        var leader = ReadNumber("leaderId");
+        var voted = ReadNumber("votedId");
         int? leaderId = leader == None ? null : leader;
         ReplicaKey? vote = voted == None ? null : new ReplicaKey(voted, directoryId);
-        return new ElectionState(Number("leaderEpoch"), leaderId, vote);
+        return new ElectionState(ReadNumber("leaderEpoch"), leaderId, vote);
     }
 }

@@ -135,10 +135,10 @@ public sealed class SnapshotReader
         var reader = new RecordReader(section);
         while (reader.TryRead(out var record))
         {
-            var wrong = header.IsControl ? TakeControl(record) : TakeData(record);
-            if (wrong is not null)
+            var problem = header.IsControl ? TakeControl(record) : TakeData(record);
+            if (problem is not null)
             {
-                return wrong;
+                return problem;
             }
         }
 

@@ -244,14 +244,14 @@ internal sealed class CelLexer(string text)
             't' => (9, false),
             'v' => (11, false),
             '\\' or '\'' or '"' or '`' or '?' => (letter, false),
-            'x' or 'X' => (Digits(2, 16), true),
-            'u' => (Digits(4, 16), false),
-            'U' => (Digits(8, 16), false),
-            >= '0' and <= '3' => ((letter - '0') * 64 + Digits(2, 8), true),
+            'x' or 'X' => (ReadDigits(2, 16), true),
+            'u' => (ReadDigits(4, 16), false),
+            'U' => (ReadDigits(8, 16), false),
+            >= '0' and <= '3' => ((letter - '0') * 64 + ReadDigits(2, 8), true),
             _ => throw Wrong(at, $"'\\{letter}' is no escape"),
         };
 
-        int Digits(int count, int radix)
+        int ReadDigits(int count, int radix)
         {
             var digits = text.AsSpan(_at, Math.Min(count, text.Length - _at));
             var value = 0L;

@@ -22,7 +22,7 @@ internal static class CelStrings
         ["join"] = static a => a switch
         {
             [IReadOnlyList<object?> list] when list.All(item => item is string) => string.Concat(list),
-            [IReadOnlyList<object?> list, string between] when list.All(item => item is string) => Join(between, list),
+            [IReadOnlyList<object?> list, string separator] when list.All(item => item is string) => Join(separator, list),
             _ => null,
         },
         ["lowerAscii"] = static a => a is [string text] ? Map(text, char.IsAsciiLetterUpper, char.ToLowerInvariant) : null,
@@ -35,7 +35,7 @@ internal static class CelStrings
         },
         ["split"] = static a => a switch
         {
-            [string text, string between] => Split(text, between, -1),
+            [string text, string separator] => Split(text, separator, -1),
             [string text, string between, long max] => Split(text, between, max),
             _ => null,
         },
@@ -115,12 +115,12 @@ internal static class CelStrings
         return text[At(text, from)..At(text, to)];
     }
 
-    private static string Map(string text, Func<char, bool> isMeant, Func<char, char> change) =>
-        string.Create(text.Length, (text, isMeant, change), static (to, from) =>
+    private static string Map(string text, Func<char, bool> shouldChange, Func<char, char> change) =>
+        string.Create(text.Length, (text, shouldChange, change), static (to, from) =>
         {
             for (var i = 0; i < to.Length; i++)
             {
-                to[i] = from.isMeant(from.text[i]) ? from.change(from.text[i]) : from.text[i];
+                to[i] = from.shouldChange(from.text[i]) ? from.change(from.text[i]) : from.text[i];
             }
         });
 
@@ -137,24 +137,24 @@ internal static class CelStrings
         return max < 0 ? text.Replace(old, with, StringComparison.Ordinal) : string.Join(with, Split(text, old, Math.Min(max, int.MaxValue) + 1));
     }
 
-    public static string Join(string between, IReadOnlyList<object?> parts)
+    public static string Join(string separator, IReadOnlyList<object?> parts)
     {
-        RuleBudget.SpendOnText((long)between.Length * parts.Count);
-        return string.Join(between, parts);
+        RuleBudget.SpendOnText((long)separator.Length * parts.Count);
+        return string.Join(separator, parts);
     }
 
     /// <param name="max">The most parts to return; negative for all.</param>
-    private static List<object?> Split(string text, string between, long max)
+    private static List<object?> Split(string text, string separator, long max)
     {
         if (max == 0)
         {
             return [];
         }
 
-        RuleBudget.Spend(text.Length / Math.Max(1, between.Length));
-        if (between.Length > 0)
+        RuleBudget.Spend(text.Length / Math.Max(1, separator.Length));
+        if (separator.Length > 0)
         {
-            return [.. text.Split(between, max < 0 ? int.MaxValue : (int)Math.Min(max, int.MaxValue))];
+            return [.. text.Split(separator, max < 0 ? int.MaxValue : (int)Math.Min(max, int.MaxValue))];
         }
 
         var characters = text.EnumerateRunes().Select(rune => rune.ToString()).ToList();

@@ -35,9 +35,9 @@ internal static class JsonataOperators
         }
     }
 
-    private static void Require(string sign, object? left, object? right, Func<object?, bool> isRight, string what)
+    private static void Require(string sign, object? left, object? right, Func<object?, bool> isValid, string what)
     {
-        if ((left != JsonataValues.Nothing && !isRight(left)) || (right != JsonataValues.Nothing && !isRight(right)))
+        if ((left != JsonataValues.Nothing && !isValid(left)) || (right != JsonataValues.Nothing && !isValid(right)))
         {
             throw new JsonataException($"'{sign}' takes {what}.");
         }

@@ -173,13 +173,13 @@ internal sealed class JsonataParser
         }
     }
 
-    private List<JsonataNode> ReadList(string end, string between)
+    private List<JsonataNode> ReadList(string end, string separator)
     {
         var items = new List<JsonataNode>();
         while (!IsNext(end))
         {
             items.Add(Read(0));
-            if (!TryTake(between))
+            if (!TryTake(separator))
             {
                 break;
             }

@@ -111,8 +111,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     private static void ShowUnreached(JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
     {
         var json = node.Json;
-        ShowTags(json, value, place);
-        Show(node.DynamicTarget, value, place, path);
+        VisitTags(json, value, place);
+        VisitSubschema(node.DynamicTarget, value, place, path);
         switch (node.Kind, value)
         {
             case (JsonSchemaKind.AllOf or JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _):
@@ -125,69 +125,69 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                 var parts = json[keyword]?.Items ?? [];
                 foreach (var part in parts.Where(part => part["$ref"] is not null && Fits(node.At(part), value, depth + 1)))
                 {
-                    ShowTags(part, value, place);
+                    VisitTags(part, value, place);
                 }
 
                 break;
             case (JsonSchemaKind.Conditional, _):
-                Show(json["if"], value, place, path);
-                Show(json["then"], value, place, path);
-                Show(json["else"], value, place, path);
+                VisitSubschema(json["if"], value, place, path);
+                VisitSubschema(json["then"], value, place, path);
+                VisitSubschema(json["else"], value, place, path);
                 break;
             case (JsonSchemaKind.Array, IReadOnlyList<object?> list):
                 var positions = (json["prefixItems"] ?? json["items"])?.Items ?? [];
                 for (var i = 0; i < list.Count; i++)
                 {
-                    ShowTags(json["items"], list[i], place);
-                    Show(i < positions.Count ? positions[i] : json["additionalItems"] ?? json["unevaluatedItems"], list[i], place, $"{path}[]");
-                    Show(json["contains"], list[i], place, $"{path}[]");
+                    VisitTags(json["items"], list[i], place);
+                    VisitSubschema(i < positions.Count ? positions[i] : json["additionalItems"] ?? json["unevaluatedItems"], list[i], place, $"{path}[]");
+                    VisitSubschema(json["contains"], list[i], place, $"{path}[]");
                 }
 
                 break;
             case (JsonSchemaKind.Object, ValueMap map):
                 foreach (var (name, dependent) in (json["dependentSchemas"] ?? json["dependencies"])?.Members ?? [])
                 {
-                    Show(dependent.Kind == JsonKind.Object && map.ContainsKey(name) ? dependent : null, map, place, path);
+                    VisitSubschema(dependent.Kind == JsonKind.Object && map.ContainsKey(name) ? dependent : null, map, place, path);
                 }
 
                 foreach (var (name, member) in map.Where(member => json["properties"]?[(string)member.Key] is null))
                 {
                     var within = new FieldContext(map, $"{path}.{name}", (string)name, "", []);
-                    Show(json["additionalProperties"] ?? json["unevaluatedProperties"] ?? JsonData.True, member, within, within.FullName);
+                    VisitSubschema(json["additionalProperties"] ?? json["unevaluatedProperties"] ?? JsonData.True, member, within, within.FullName);
                     // A serializer may spell the name of a property in another case than the schema, as .NET's does by default.
                     foreach (var (spelled, property) in json["properties"]?.Members ?? [])
                     {
                         if (spelled.Equals(within.Name, StringComparison.OrdinalIgnoreCase))
                         {
-                            Show(property, member, within with { FullName = $"{path}.{spelled}", Tags = TagsOf(property) }, $"{path}.{spelled}");
+                            VisitSubschema(property, member, within with { FullName = $"{path}.{spelled}", Tags = TagsOf(property) }, $"{path}.{spelled}");
                         }
                     }
 
                     foreach (var (_, pattern) in json["patternProperties"]?.Members ?? [])
                     {
-                        Show(pattern, member, within, within.FullName);
+                        VisitSubschema(pattern, member, within, within.FullName);
                     }
                 }
 
                 break;
         }
 
-        void Show(JsonData? part, object? held, FieldContext? at, string fullName)
+        void VisitSubschema(JsonData? part, object? partValue, FieldContext? at, string fullName)
         {
             if (part is not null)
             {
-                ShowTags(part, held, at);
-                ChangeFields(node.At(part), held, OnlyShown(change), at, fullName, ReferenceEquals(held, value) ? depth + 1 : 0);
+                VisitTags(part, partValue, at);
+                ChangeFields(node.At(part), partValue, OnlyShown(change), at, fullName, ReferenceEquals(partValue, value) ? depth + 1 : 0);
             }
         }
 
         // Takes the schema as it is written, because the node of a reference lacks the tags beside "$ref". Tags of the whole record mean no field.
-        void ShowTags(JsonData? part, object? held, FieldContext? at)
+        void VisitTags(JsonData? part, object? partValue, FieldContext? at)
         {
-            if (part is not null && (at is not null || held is not ValueMap) && TagsOf(part) is { Count: > 0 } tags
+            if (part is not null && (at is not null || partValue is not ValueMap) && TagsOf(part) is { Count: > 0 } tags
                 && tags.Except(at?.Tags ?? []).ToList() is { Count: > 0 } inner)
             {
-                change((at ?? new FieldContext(new ValueMap(), path, "", "", [])) with { TypeName = FieldContext.Other, Tags = inner }, held);
+                change((at ?? new FieldContext(new ValueMap(), path, "", "", [])) with { TypeName = FieldContext.Other, Tags = inner }, partValue);
             }
         }
     }

@@ -81,11 +81,11 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         RuleBudget.Spend();
         foreach (var field in shape.Form == ProtoForm.Fields ? shape.Fields : [])
         {
-            if (field.IsMessage && message.TryGetValue(field.Name, out var held))
+            if (field.IsMessage && message.TryGetValue(field.Name, out var content))
             {
                 var holdsFields = (field.IsMap ? field.Message!.Fields[1] : field).Message is { Form: ProtoForm.Fields };
                 var typeName = holdsFields ? FieldContext.Record : FieldContext.Other;
-                change(new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, typeName, field.Tags), held);
+                change(new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, typeName, field.Tags), content);
             }
 
             if (field.IsMap)

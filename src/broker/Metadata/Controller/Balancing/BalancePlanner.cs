@@ -18,9 +18,9 @@ public static class BalancePlanner
     public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal)
     {
         var map = new ReplicaMap(image, goal);
-        foreach (var place in map.Partitions.Where(place => Array.Exists(place.Replicas, broker => map.IsLeaving[broker])))
+        foreach (var partition in map.Partitions.Where(partition => Array.Exists(partition.Replicas, broker => map.IsLeaving[broker])))
         {
-            Empty(map, place);
+            Empty(map, partition);
         }
 
         if (goal.Even && map.Targets.Length > 1)
@@ -47,35 +47,35 @@ public static class BalancePlanner
     /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a partial
     /// move would not finish the job.
     /// </summary>
-    private static void Empty(ReplicaMap map, ReplicaMap.Place place)
+    private static void Empty(ReplicaMap map, ReplicaMap.Place partition)
     {
-        var staying = place.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
-        var going = place.Replicas.Length - staying.Count;
-        if (map.Targets.Count(broker => !place.Has(broker)) < going)
+        var staying = partition.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
+        var leavingCount = partition.Replicas.Length - staying.Count;
+        if (map.Targets.Count(broker => !partition.Has(broker)) < leavingCount)
         {
             return;
         }
 
-        var lostLeader = map.IsLeaving[place.Replicas[0]];
-        var spread = map.Spread(place.Replicas);
-        for (var at = 0; at < place.Replicas.Length; at++)
+        var lostLeader = map.IsLeaving[partition.Replicas[0]];
+        var spread = map.Spread(partition.Replicas);
+        for (var at = 0; at < partition.Replicas.Length; at++)
         {
-            if (map.IsLeaving[place.Replicas[at]])
+            if (map.IsLeaving[partition.Replicas[at]])
             {
                 var target = PickTarget(map, staying, spread);
                 staying.Add(target);
-                map.Replace(place, at, target);
+                map.Replace(partition, at, target);
             }
         }
 
         if (lostLeader)
         {
             // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the list.
-            var kept = staying.Count - going;
-            var candidates = staying.Take(kept > 0 ? kept : going);
+            var kept = staying.Count - leavingCount;
+            var candidates = staying.Take(kept > 0 ? kept : leavingCount);
             // This partition is already counted for its first replica, and must not count against it.
-            var next = candidates.MinBy(broker => map.Preferred[broker] - (broker == place.Replicas[0] ? 1 : 0));
-            map.Prefer(place, Array.IndexOf(place.Replicas, next));
+            var next = candidates.MinBy(broker => map.Preferred[broker] - (broker == partition.Replicas[0] ? 1 : 0));
+            map.Prefer(partition, Array.IndexOf(partition.Replicas, next));
         }
     }
 
@@ -113,34 +113,34 @@ public static class BalancePlanner
     {
         var lists = ListsOfTargets(map);
         // For each giver and taker: how far the giver's partitions have been searched.
-        var looked = new Dictionary<(int Source, int Target), int>();
+        var searchPositions = new Dictionary<(int Source, int Target), int>();
         var open = map.Targets.ToList();
         var moved = false;
         while (open.Count > 0)
         {
             var target = open.MinBy(broker => map.Held[broker]);
-            var source = PickSource(map, target, tolerance, looked, lists);
+            var source = PickSource(map, target, tolerance, searchPositions, lists);
             if (source < 0)
             {
                 open.Remove(target);
             }
             else
             {
-                moved |= TryGive(map, source, target, lists[source], looked);
+                moved |= TryGive(map, source, target, lists[source], searchPositions);
             }
         }
 
         return moved;
     }
 
-    private static int PickSource(ReplicaMap map, int target, int tolerance, Dictionary<(int, int), int> looked, List<ReplicaMap.Place>[] lists)
+    private static int PickSource(ReplicaMap map, int target, int tolerance, Dictionary<(int, int), int> searchPositions, List<ReplicaMap.Place>[] lists)
     {
         var best = -1;
         foreach (var broker in map.Targets)
         {
             if (map.Held[broker] - map.Held[target] > tolerance
                 && (best < 0 || map.Held[broker] > map.Held[best])
-                && looked.GetValueOrDefault((broker, target)) < lists[broker].Count)
+                && searchPositions.GetValueOrDefault((broker, target)) < lists[broker].Count)
             {
                 best = broker;
             }
@@ -149,21 +149,21 @@ public static class BalancePlanner
         return best;
     }
 
-    private static bool TryGive(ReplicaMap map, int source, int target, List<ReplicaMap.Place> list, Dictionary<(int, int), int> looked)
+    private static bool TryGive(ReplicaMap map, int source, int target, List<ReplicaMap.Place> list, Dictionary<(int, int), int> searchPositions)
     {
-        for (var next = looked.GetValueOrDefault((source, target)); next < list.Count; next++)
+        for (var next = searchPositions.GetValueOrDefault((source, target)); next < list.Count; next++)
         {
-            var place = list[next];
-            var at = Array.IndexOf(place.Replicas, source);
-            if (at >= 0 && !place.Has(target) && KeepsSpread(map, place.Replicas, at, target))
+            var partition = list[next];
+            var at = Array.IndexOf(partition.Replicas, source);
+            if (at >= 0 && !partition.Has(target) && KeepsSpread(map, partition.Replicas, at, target))
             {
-                map.Replace(place, at, target);
-                looked[(source, target)] = next + 1;
+                map.Replace(partition, at, target);
+                searchPositions[(source, target)] = next + 1;
                 return true;
             }
         }
 
-        looked[(source, target)] = list.Count;
+        searchPositions[(source, target)] = list.Count;
         return false;
     }
 
@@ -183,11 +183,11 @@ public static class BalancePlanner
             lists[broker] = [];
         }
 
-        foreach (var place in map.Partitions)
+        foreach (var partition in map.Partitions)
         {
-            foreach (var broker in place.Replicas)
+            foreach (var broker in partition.Replicas)
             {
-                lists[broker]?.Add(place);
+                lists[broker]?.Add(partition);
             }
         }
 
@@ -198,18 +198,18 @@ public static class BalancePlanner
     private static bool EvenLeaders(ReplicaMap map, int tolerance)
     {
         var moved = false;
-        foreach (var place in map.Partitions)
+        foreach (var partition in map.Partitions)
         {
-            var leader = place.Replicas[0];
+            var leader = partition.Replicas[0];
             if (!map.IsTarget[leader])
             {
                 continue;
             }
 
-            var next = place.Replicas.Where(broker => map.IsTarget[broker]).MinBy(broker => map.Preferred[broker]);
+            var next = partition.Replicas.Where(broker => map.IsTarget[broker]).MinBy(broker => map.Preferred[broker]);
             if (map.Preferred[leader] - map.Preferred[next] > tolerance)
             {
-                map.Prefer(place, Array.IndexOf(place.Replicas, next));
+                map.Prefer(partition, Array.IndexOf(partition.Replicas, next));
                 moved = true;
             }
         }

@@ -101,15 +101,15 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         var records = new List<IMessage>();
-        var free = _planned.Count == 0 ? 0 : BalancerSettings.PartitionsInFlight(image) - UnderWay(image);
-        while (free > 0 && records.Count < MaxReordered && _planned.TryDequeue(out var move))
+        var freeSlots = _planned.Count == 0 ? 0 : BalancerSettings.PartitionsInFlight(image) - UnderWay(image);
+        while (freeSlots > 0 && records.Count < MaxReordered && _planned.TryDequeue(out var move))
         {
             if (TryBegin(image, changes, goal, move) is { } record)
             {
                 records.Add(record);
                 if (move.Copies)
                 {
-                    free--;
+                    freeSlots--;
                 }
             }
         }

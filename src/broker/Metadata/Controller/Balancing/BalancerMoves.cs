@@ -42,28 +42,28 @@ internal sealed class BalancerMoves
             _heldUntil.Remove(key);
         }
 
-        foreach (var (key, own) in _moves.ToList())
+        foreach (var (key, tracked) in _moves.ToList())
         {
             var topic = image.FindTopic(key.TopicId);
             var partition = topic?.Find(key.Partition);
-            if (partition is null || HasEnded(partition, own))
+            if (partition is null || HasEnded(partition, tracked))
             {
                 _moves.Remove(key);
             }
-            else if (!IsActive(partition, own))
+            else if (!IsActive(partition, tracked))
             {
                 _moves.Remove(key);
                 _heldUntil[key] = now + Respect;
-                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
+                notes.Add($"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
                     + $"it stays so for {Respect.TotalMinutes} minutes");
             }
-            else if (IsHopeless(image, key, own, now)
+            else if (IsHopeless(image, key, tracked, now)
                 && Reassignment.Cancel(partition) is { } before
                 && changes.Move(topic!, key.Partition, partition, before) is { } record)
             {
                 _moves.Remove(key);
                 records.Add(record);
-                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: called off, since one of the brokers {string.Join(',', own.Adding)} "
+                notes.Add($"{tracked.Move.Topic}-{tracked.Move.Partition}: called off, since one of the brokers {string.Join(',', tracked.Adding)} "
                     + "is gone, or has been away for too long");
             }
         }
@@ -71,32 +71,32 @@ internal sealed class BalancerMoves
         return (records, notes);
     }
 
-    private bool IsHopeless(MetadataImage image, (Guid, int) key, Own own, TimeSpan now)
+    private bool IsHopeless(MetadataImage image, (Guid, int) key, Own tracked, TimeSpan now)
     {
-        if (own.Adding.Any(id => !image.Brokers.ContainsKey(id) || BalancerSettings.IsLeaving(image, id)))
+        if (tracked.Adding.Any(id => !image.Brokers.ContainsKey(id) || BalancerSettings.IsLeaving(image, id)))
         {
             return true;
         }
 
-        if (!own.Adding.Any(id => image.Brokers[id].Fenced))
+        if (!tracked.Adding.Any(id => image.Brokers[id].Fenced))
         {
-            _moves[key] = own with { AwaySince = null };
+            _moves[key] = tracked with { AwaySince = null };
             return false;
         }
 
-        var fencedSince = own.AwaySince ?? now;
-        _moves[key] = own with { AwaySince = fencedSince };
+        var fencedSince = tracked.AwaySince ?? now;
+        _moves[key] = tracked with { AwaySince = fencedSince };
         return now - fencedSince >= Timeout;
     }
 
-    private static bool IsActive(PartitionRegistration partition, Own own) =>
-        SameBrokers(partition.AddingReplicas, own.Adding) && Goes(partition, own);
+    private static bool IsActive(PartitionRegistration partition, Own tracked) =>
+        SameBrokers(partition.AddingReplicas, tracked.Adding) && Goes(partition, tracked);
 
-    private static bool HasEnded(PartitionRegistration partition, Own own) =>
-        !Reassignment.IsInProgress(partition) && SameBrokers(partition.Replicas, own.Move.To);
+    private static bool HasEnded(PartitionRegistration partition, Own tracked) =>
+        !Reassignment.IsInProgress(partition) && SameBrokers(partition.Replicas, tracked.Move.To);
 
-    private static bool Goes(PartitionRegistration partition, Own own) =>
-        SameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], own.Move.To);
+    private static bool Goes(PartitionRegistration partition, Own tracked) =>
+        SameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
 
     private static bool SameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) => one.Length == other.Length && one.All(other.Contains);
 }

@@ -31,9 +31,9 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
             return [];
         }
 
-        var takers = image.Brokers.Values.Where(broker => PartitionAssignment.AcceptsReplicas(image, broker)).Select(broker => broker.Id).ToHashSet();
+        var targetBrokers = image.Brokers.Values.Where(broker => PartitionAssignment.AcceptsReplicas(image, broker)).Select(broker => broker.Id).ToHashSet();
         var found = leaving.ToDictionary(
-            id => id, id => new DecommissionProgress(id, 0, 0, 0, 0, takers.Count, BalancerSettings.PartitionsInFlight(image)));
+            id => id, id => new DecommissionProgress(id, 0, 0, 0, 0, targetBrokers.Count, BalancerSettings.PartitionsInFlight(image)));
         foreach (var topic in image.TopicsById.Values)
         {
             foreach (var partition in topic.Partitions)
@@ -42,7 +42,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
                 {
                     if (found.TryGetValue(id, out var progress))
                     {
-                        found[id] = progress.And(partition, leaving, takers);
+                        found[id] = progress.And(partition, leaving, targetBrokers);
                     }
                 }
             }
@@ -51,7 +51,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         return [.. leaving.Select(id => found[id])];
     }
 
-    private DecommissionProgress And(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> takers)
+    private DecommissionProgress And(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
     {
         var counted = this with { Replicas = Replicas + 1 };
         if (Reassignment.IsInProgress(partition))
@@ -65,7 +65,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         }
 
         var replicasToMove = partition.Replicas.Count(leaving.Contains);
-        var freeTargets = takers.Count - partition.Replicas.Count(takers.Contains);
+        var freeTargets = targetBrokers.Count - partition.Replicas.Count(targetBrokers.Contains);
         return replicasToMove > freeTargets ? counted with { Homeless = Homeless + 1 } : counted;
     }
 
