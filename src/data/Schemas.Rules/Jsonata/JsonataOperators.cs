@@ -92,9 +92,10 @@ internal static class JsonataOperators
 
         RuleBudget.Spend(last < first ? 0 : last - first);
         var range = new JsonataList();
-        for (var number = first; number <= last; number++)
+        // A 64-bit counter would overflow, and never pass an end of long.MaxValue.
+        for (Int128 number = first; number <= last; number++)
         {
-            range.Add(number);
+            range.Add((long)number);
         }
 
         return range;

@@ -151,6 +151,14 @@ public sealed class RuleExpressionTests
     }
 
     [Fact]
+    public void A_range_may_end_at_the_largest_integer()
+    {
+        RuleBudget.Begin();
+        var expression = JsonataParser.Parse("$count([9223372036854775806..9223372036854775807])");
+        Assert.True(JsonataEvaluator.Evaluate(expression, Read()) is 2L);
+    }
+
+    [Fact]
     public void Each_item_of_a_long_list_may_ask_for_its_size()
     {
         RuleBudget.Begin();
