@@ -24,35 +24,41 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     private const short FirstWithSeveralCoordinators = 4;
 
     /// <summary>
-    /// Any one broker, for requests that it serves from what it knows. They must not wait in line behind a request that waits for the controller:
-    /// a living broker would seem dead.
+    /// Any broker, for requests that it serves from its own metadata. They use a separate connection: queued behind a
+    /// request that waits for the controller, they would make a live broker look dead.
     /// </summary>
     public Task<IEnumerable<BrokerBatch<TKey>>> Any<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
         where TKey : notnull => To(AnyBroker(), open, ConnectionUse.Calls);
 
     /// <summary>The broker that accepts requests for the controller.</summary>
     public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
-        where TKey : notnull => To(cluster.View.Brokers.ContainsKey(cluster.View.ControllerId)
-            ? cluster.View.ControllerId
-            : throw new IOException("The cluster has no controller now."), open, ConnectionUse.Administration);
+        where TKey : notnull
+    {
+        if (!cluster.View.Brokers.ContainsKey(cluster.View.ControllerId))
+        {
+            throw new IOException("The cluster has no controller now.");
+        }
+
+        return To(cluster.View.ControllerId, open, ConnectionUse.Administration);
+    }
 
     /// <summary>The broker that the entity itself names; any broker if that is null.</summary>
     public AdminRoute<TKey> Broker<TKey>(Func<TKey, int?> brokerOf)
         where TKey : notnull => async (open, cancellation) =>
     {
         var brokers = open.Open.ToDictionary(key => key, brokerOf);
-        if (brokers.Values.Any(broker => broker is { } id && !cluster.View.Brokers.ContainsKey(id)))
+        if (brokers.Values.Any(IsUnknownBroker))
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
         }
 
-        var any = AnyBroker();
-        foreach (var (key, broker) in brokers.Where(broker => broker.Value is { } id && !cluster.View.Brokers.ContainsKey(id)))
+        var anyBroker = AnyBroker();
+        foreach (var (key, broker) in brokers.Where(entry => IsUnknownBroker(entry.Value)))
         {
             open.GiveUp([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
         }
 
-        return Shares(open.Open, key => brokers[key] ?? any);
+        return Shares(open.Open, key => brokers[key] ?? anyBroker);
     };
 
     /// <summary>The coordinator of a group or a transactional producer.</summary>
@@ -60,14 +66,14 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         where TKey : notnull => async (open, cancellation) =>
     {
         var keys = open.Open.ToLookup(idOf);
-        var found = new Dictionary<TKey, int>();
+        var coordinatorByKey = new Dictionary<TKey, int>();
         foreach (var coordinator in await FindCoordinatorsAsync(kind, [.. keys.Select(key => key.Key)], cancellation).ConfigureAwait(false))
         {
             foreach (var key in keys[coordinator.Key])
             {
                 if (coordinator.ErrorCode == ErrorCode.None)
                 {
-                    found[key] = coordinator.NodeId;
+                    coordinatorByKey[key] = coordinator.NodeId;
                 }
                 else
                 {
@@ -76,7 +82,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             }
         }
 
-        return Shares(found.Keys, key => found[key]);
+        return Shares(coordinatorByKey.Keys, key => coordinatorByKey[key]);
     };
 
     /// <summary>The leader of a partition.</summary>
@@ -84,7 +90,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         where TKey : notnull => async (open, cancellation) =>
     {
         var topics = await FindTopicsAsync([.. open.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
-        var found = new Dictionary<TKey, int>();
+        var leaderByKey = new Dictionary<TKey, int>();
         foreach (var key in open.Open)
         {
             var name = partitionOf(key);
@@ -92,21 +98,24 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             var partition = topic?.Partitions.Find(partition => partition.PartitionIndex == name.Partition);
             if (partition is { LeaderId: >= 0 })
             {
-                found[key] = partition.LeaderId;
+                leaderByKey[key] = partition.LeaderId;
             }
             else if (partition is not null)
             {
                 open.Reject(key, ErrorCode.LeaderNotAvailable, "The partition has no leader.");
             }
+            else if (topic is { ErrorCode: ErrorCode.None })
+            {
+                var message = $"The topic has no partition above {topic.Partitions.Count - 1}.";
+                open.Reject(key, ErrorCode.UnknownTopicOrPartition, message);
+            }
             else
             {
-                var code = topic is { ErrorCode: not ErrorCode.None } ? topic.ErrorCode : ErrorCode.UnknownTopicOrPartition;
-                open.Reject(
-                    key, code, topic is { ErrorCode: ErrorCode.None } ? $"The topic has no partition above {topic.Partitions.Count - 1}." : null);
+                open.Reject(key, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition, null);
             }
         }
 
-        return Shares(found.Keys, key => found[key]);
+        return Shares(leaderByKey.Keys, key => leaderByKey[key]);
     };
 
     /// <summary>Fetches the current metadata of topics. Never creates a topic.</summary>
@@ -118,7 +127,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         var request = new MetadataRequest
         {
             AllowAutoTopicCreation = false,
-            Topics = names is null ? null : [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
+            Topics = names?.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name }).ToList(),
         };
         using var response = await cluster.RequestAsync<MetadataResponse>(
             AnyBroker(), ConnectionUse.Calls, ApiKey.Metadata, request, cancellation).ConfigureAwait(false);
@@ -130,6 +139,8 @@ internal sealed class AdminRoutes(ClusterLink cluster)
 
     private static IEnumerable<BrokerBatch<TKey>> Shares<TKey>(IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>
         [.. keys.GroupBy(brokerOf).Select(ofBroker => new BrokerBatch<TKey>(ofBroker.Key, [.. ofBroker]))];
+
+    private bool IsUnknownBroker(int? broker) => broker is { } id && !cluster.View.Brokers.ContainsKey(id);
 
     private int AnyBroker() => cluster.CandidateBrokers().FirstOrDefault()?.Id ?? throw new IOException("No broker is known.");
 
@@ -146,16 +157,16 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             return response.Message.Coordinators;
         }
 
-        var found = new List<FindCoordinatorResponse.Coordinator>();
+        var coordinators = new List<FindCoordinatorResponse.Coordinator>();
         foreach (var id in ids)
         {
             var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, Key = id };
             using var response = await connection.AskAsync<FindCoordinatorResponse>(
                 ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
-            found.Add(
+            coordinators.Add(
                 new() { Key = id, NodeId = response.Message.NodeId, ErrorCode = response.Message.ErrorCode, ErrorMessage = response.Message.ErrorMessage });
         }
 
-        return found;
+        return coordinators;
     }
 }

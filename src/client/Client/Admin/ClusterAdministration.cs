@@ -29,12 +29,7 @@ public static class ClusterAdministration
                         IncludeFencedBrokers = includeFenced,
                         IncludeClusterAuthorizedOperations = includeAuthorizedOperations
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, new ClusterDescription(
-                        response.ClusterId,
-                        response.ControllerId < 0 ? null : response.ControllerId,
-                        [.. response.Brokers.OrderBy(broker => broker.BrokerId)
-                            .Select(broker => new BrokerDescription(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))],
-                        AuthorizedOperations.Of(response.ClusterAuthorizedOperations)));
+                    request.Settle("", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
                 },
                 cancellation);
 
@@ -64,12 +59,7 @@ public static class ClusterAdministration
                         ClientSoftwareName = "milena",
                         ClientSoftwareVersion = typeof(AdminClient).Assembly.GetName().Version!.ToString(3)
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, new FeatureDescription(
-                        response.SupportedFeatures.ToDictionary(
-                            feature => feature.Name, feature => new FeatureLevels(feature.MinVersion, feature.MaxVersion)),
-                        response.FinalizedFeatures.ToDictionary(
-                            feature => feature.Name, feature => new FeatureLevels(feature.MinVersionLevel, feature.MaxVersionLevel)),
-                        response.FinalizedFeaturesEpoch < 0 ? null : response.FinalizedFeaturesEpoch));
+                    request.Settle("", response.ErrorCode, null, ToFeatureDescription(response));
                 },
                 cancellation);
 
@@ -98,7 +88,9 @@ public static class ClusterAdministration
                     }).ConfigureAwait(false);
                     // Older versions report a result for each feature, but they too apply all changes or none.
                     var rejected = response.Results.Find(result => result.ErrorCode != ErrorCode.None);
-                    request.Settle("", rejected?.ErrorCode ?? response.ErrorCode, rejected?.ErrorMessage ?? response.ErrorMessage, true);
+                    var code = rejected?.ErrorCode ?? response.ErrorCode;
+                    var message = rejected?.ErrorMessage ?? response.ErrorMessage;
+                    request.Settle("", code, message, true);
                 },
                 cancellation,
                 changes: !validateOnly);
@@ -120,9 +112,13 @@ public static class ClusterAdministration
                     }
 
                     var partition = response.Topics.Single().Partitions.Single();
-                    request.Settle("", partition.ErrorCode, partition.ErrorMessage, new QuorumDescription(
-                        partition.LeaderId, partition.LeaderEpoch, partition.HighWatermark, partition.CurrentVoters.ConvertAll(ToReplica),
-                        partition.Observers.ConvertAll(ToReplica)));
+                    var quorum = new QuorumDescription(
+                        partition.LeaderId,
+                        partition.LeaderEpoch,
+                        partition.HighWatermark,
+                        partition.CurrentVoters.ConvertAll(ToReplica),
+                        partition.Observers.ConvertAll(ToReplica));
+                    request.Settle("", partition.ErrorCode, partition.ErrorMessage, quorum);
                 },
                 cancellation);
 
@@ -181,17 +177,51 @@ public static class ClusterAdministration
             AllowAutoTopicCreation = false,
             IncludeClusterAuthorizedOperations = includeAuthorizedOperations
         }).ConfigureAwait(false);
-        request.Settle("", response.ErrorCode, null, new ClusterDescription(
-            response.ClusterId,
-            response.ControllerId < 0 ? null : response.ControllerId,
-            [.. response.Brokers.OrderBy(broker => broker.NodeId)
-                .Select(broker => new BrokerDescription(broker.NodeId, broker.Host, broker.Port, broker.Rack, IsFenced: false))],
-            AuthorizedOperations.Of(response.ClusterAuthorizedOperations)));
+        request.Settle("", response.ErrorCode, null, ToClusterDescription(response));
     }
 
-    private static QuorumReplica ToReplica(DescribeQuorumResponse.ReplicaState replica) => new(
-        replica.ReplicaId, replica.ReplicaDirectoryId, replica.LogEndOffset < 0 ? null : replica.LogEndOffset, TimeOf(replica.LastFetchTimestamp),
-        TimeOf(replica.LastCaughtUpTimestamp));
+    private static ClusterDescription ToClusterDescription(DescribeClusterResponse response)
+    {
+        int? controller = response.ControllerId < 0 ? null : response.ControllerId;
+        var brokers = response.Brokers
+            .OrderBy(broker => broker.BrokerId)
+            .Select(broker =>
+                new BrokerDescription(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced));
+        var operations = AuthorizedOperations.Of(response.ClusterAuthorizedOperations);
+        return new ClusterDescription(response.ClusterId, controller, [.. brokers], operations);
+    }
+
+    private static ClusterDescription ToClusterDescription(MetadataResponse response)
+    {
+        int? controller = response.ControllerId < 0 ? null : response.ControllerId;
+        var brokers = response.Brokers
+            .OrderBy(broker => broker.NodeId)
+            .Select(broker =>
+                new BrokerDescription(broker.NodeId, broker.Host, broker.Port, broker.Rack, IsFenced: false));
+        var operations = AuthorizedOperations.Of(response.ClusterAuthorizedOperations);
+        return new ClusterDescription(response.ClusterId, controller, [.. brokers], operations);
+    }
+
+    private static FeatureDescription ToFeatureDescription(ApiVersionsResponse response)
+    {
+        var supported = response.SupportedFeatures.ToDictionary(
+            feature => feature.Name, feature => new FeatureLevels(feature.MinVersion, feature.MaxVersion));
+        var finalized = response.FinalizedFeatures.ToDictionary(
+            feature => feature.Name, feature => new FeatureLevels(feature.MinVersionLevel, feature.MaxVersionLevel));
+        long? epoch = response.FinalizedFeaturesEpoch < 0 ? null : response.FinalizedFeaturesEpoch;
+        return new FeatureDescription(supported, finalized, epoch);
+    }
+
+    private static QuorumReplica ToReplica(DescribeQuorumResponse.ReplicaState replica)
+    {
+        long? logEndOffset = replica.LogEndOffset < 0 ? null : replica.LogEndOffset;
+        return new QuorumReplica(
+            replica.ReplicaId,
+            replica.ReplicaDirectoryId,
+            logEndOffset,
+            TimeOf(replica.LastFetchTimestamp),
+            TimeOf(replica.LastCaughtUpTimestamp));
+    }
 
     private static DateTimeOffset? TimeOf(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

@@ -40,7 +40,7 @@ public static class ConfigAdministration
                             {
                                 ResourceType = (sbyte)resource.Type,
                                 ResourceName = resource.Name,
-                                ConfigurationKeys = names is null ? null : [.. names],
+                                ConfigurationKeys = names?.ToList(),
                             }),
                         ],
                     }).ConfigureAwait(false);
@@ -84,29 +84,12 @@ public static class ConfigAdministration
                     var response = await request.RequestAsync(new IncrementalAlterConfigsRequest
                     {
                         ValidateOnly = validateOnly,
-                        Resources =
-                        [
-                            .. request.Keys.Select(resource => new IncrementalAlterConfigsRequest.AlterConfigsResource
-                            {
-                                ResourceType = (sbyte)resource.Type,
-                                ResourceName = resource.Name,
-                                Configs =
-                                [
-                                    .. changes[resource].Select(change =>
-                                        new IncrementalAlterConfigsRequest.AlterableConfig
-                                        {
-                                            Name = change.Name,
-                                            ConfigOperation = change.Operation,
-                                            Value = change.Value
-                                        }),
-                                ],
-                            }),
-                        ],
+                        Resources = [.. request.Keys.Select(resource => ToAlterResource(resource, changes[resource]))],
                     }).ConfigureAwait(false);
                     foreach (var result in response.Responses)
                     {
-                        request.Settle(new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName), result.ErrorCode,
-                            result.ErrorMessage, true);
+                        var resource = new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName);
+                        request.Settle(resource, result.ErrorCode, result.ErrorMessage, true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -123,16 +106,32 @@ public static class ConfigAdministration
                 async request =>
                 {
                     // Version 0 has no type filter, and always lists client metrics subscriptions.
-                    var isOld = request.VersionOf(ApiKey.ListConfigResources) == 0 && types is [ConfigResourceType.ClientMetrics];
-                    var response = await request.RequestAsync(new ListConfigResourcesRequest
+                    var isFilterImplied = request.VersionOf(ApiKey.ListConfigResources) == 0
+                        && types is [ConfigResourceType.ClientMetrics];
+                    var query = new ListConfigResourcesRequest { ResourceTypes = [] };
+                    if (types is not null && !isFilterImplied)
                     {
-                        ResourceTypes = isOld ? [] : [.. (types ?? []).Select(type => (sbyte)type)]
-                    }).ConfigureAwait(false);
+                        query.ResourceTypes.AddRange(types.Select(type => (sbyte)type));
+                    }
+
+                    var response = await request.RequestAsync(query).ConfigureAwait(false);
                     var resources = response.ConfigResources.Select(
                         resource => new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
                     request.Settle("", response.ErrorCode, null, [.. resources]);
                 },
                 cancellation);
+    }
+
+    private static IncrementalAlterConfigsRequest.AlterConfigsResource ToAlterResource(
+        ConfigResource resource, IEnumerable<ConfigChange> changes)
+    {
+        var configs = changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
+        {
+            Name = change.Name,
+            ConfigOperation = change.Operation,
+            Value = change.Value,
+        });
+        return new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Configs = [.. configs] };
     }
 
     private static ConfigEntry ToEntry(DescribeConfigsResponse.DescribeConfigsResourceResult config) => new(

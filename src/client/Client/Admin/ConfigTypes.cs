@@ -41,7 +41,18 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
     public static ConfigResource ClientMetrics(string subscription) => new(ConfigResourceType.ClientMetrics, subscription);
 
     /// <summary>The only broker that can respond for this resource; null if any broker can.</summary>
-    internal int? BrokerId => Type is ConfigResourceType.Broker or ConfigResourceType.BrokerLogger && int.TryParse(Name, out var id) ? id : null;
+    internal int? BrokerId
+    {
+        get
+        {
+            if (Type is not (ConfigResourceType.Broker or ConfigResourceType.BrokerLogger))
+            {
+                return null;
+            }
+
+            return int.TryParse(Name, out var id) ? id : null;
+        }
+    }
 
     /// <summary>Names the resource for messages.</summary>
     public override string ToString() => Type switch
@@ -59,7 +70,7 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
 /// <summary>The layer that a setting's value comes from, with Kafka's numeric values.</summary>
 public enum ConfigSource : sbyte
 {
-    /// <summary>The broker has not said.</summary>
+    /// <summary>The broker did not report the source.</summary>
     Unknown = -1,
 
     /// <summary>Set for the topic.</summary>
@@ -90,7 +101,7 @@ public enum ConfigSource : sbyte
 /// <summary>The type of a setting's value, with Kafka's numeric values.</summary>
 public enum ConfigType : sbyte
 {
-    /// <summary>The broker has not said.</summary>
+    /// <summary>The broker did not report the type.</summary>
     Unknown = 0,
 
     /// <summary><c>true</c> or <c>false</c>.</summary>
@@ -140,6 +151,12 @@ public sealed record ConfigSynonym(string Name, string? Value, ConfigSource Sour
 /// <summary>A change of one setting. The others of its resource stay as they are.</summary>
 public sealed record ConfigChange
 {
+    // The operation codes of IncrementalAlterConfigs.
+    private const sbyte SetOperation = 0;
+    private const sbyte DeleteOperation = 1;
+    private const sbyte AppendOperation = 2;
+    private const sbyte SubtractOperation = 3;
+
     private ConfigChange(string name, sbyte operation, string? value)
     {
         Name = name;
@@ -156,14 +173,14 @@ public sealed record ConfigChange
     internal sbyte Operation { get; }
 
     /// <summary>Gives a setting a value.</summary>
-    public static ConfigChange Set(string name, string value) => new(name, 0, value);
+    public static ConfigChange Set(string name, string value) => new(name, SetOperation, value);
 
     /// <summary>Removes the value, so that the value of the next layer applies.</summary>
-    public static ConfigChange Reset(string name) => new(name, 1, null);
+    public static ConfigChange Reset(string name) => new(name, DeleteOperation, null);
 
     /// <summary>Adds comma-separated entries to a list, except those that it already has.</summary>
-    public static ConfigChange Append(string name, string values) => new(name, 2, values);
+    public static ConfigChange Append(string name, string values) => new(name, AppendOperation, values);
 
     /// <summary>Takes entries out of a list.</summary>
-    public static ConfigChange Subtract(string name, string values) => new(name, 3, values);
+    public static ConfigChange Subtract(string name, string values) => new(name, SubtractOperation, values);
 }

@@ -8,19 +8,24 @@ internal static class ForkAdministration
 {
     extension(AdminClient admin)
     {
-        /// <summary>Asks any broker, which may not know of a switch of the last moments yet.</summary>
+        /// <summary>Asks any broker, which may not know of a very recent cutover yet.</summary>
         public Task<Results<string, TopicForks>> DescribeForksAsync(IEnumerable<string> topics, CancellationToken cancellation) =>
             DescribeAsync(admin, topics, topic => topic, admin.Calls.Routes.Any, cancellation);
 
         /// <summary>Asks the leaders, which know the forks of all records that they have served.</summary>
         public Task<Results<TopicPartition, TopicForks>> DescribeForksAtLeadersAsync(
-            IEnumerable<TopicPartition> partitions, CancellationToken cancellation) => DescribeAsync(
-            admin,
-            partitions,
-            partition => partition.Topic,
-            async (open, token) => (await admin.Calls.Routes.Leader<TopicPartition>(partition => partition)(open, token).ConfigureAwait(false))
-                .Select(share => share with { Use = ConnectionUse.Calls }),
-            cancellation);
+            IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+        {
+            return DescribeAsync(admin, partitions, partition => partition.Topic, RouteToLeadersAsync, cancellation);
+
+            async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(
+                PendingKeys<TopicPartition> pending, CancellationToken token)
+            {
+                var route = admin.Calls.Routes.Leader<TopicPartition>(partition => partition);
+                var batches = await route(pending, token).ConfigureAwait(false);
+                return batches.Select(batch => batch with { Use = ConnectionUse.Calls });
+            }
+        }
     }
 
     private static Task<Results<TKey, TopicForks>> DescribeAsync<TKey>(
@@ -34,7 +39,11 @@ internal static class ForkAdministration
             var topics = request.Keys.ToLookup(topicOf);
             if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
             {
-                request.Keys.ToList().ForEach(key => request.Settle(key, ErrorCode.None, null, TopicForks.None));
+                foreach (var key in request.Keys)
+                {
+                    request.Settle(key, ErrorCode.None, null, TopicForks.None);
+                }
+
                 return;
             }
 

@@ -21,9 +21,9 @@ public static class GroupAdministration
                 {
                     var response = await request.RequestAsync(
                         new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }).ConfigureAwait(false);
-                    request.Settle(
-                        request.Broker, response.ErrorCode, null,
-                        response.Groups.ConvertAll(group => new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType)));
+                    var listings = response.Groups.ConvertAll(
+                        group => new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType));
+                    request.Settle(request.Broker, response.ErrorCode, null, listings);
                 },
                 cancellation).ConfigureAwait(false);
             // A group that is moving to another coordinator may be listed by both brokers.
@@ -63,8 +63,8 @@ public static class GroupAdministration
                     var response = await request.RequestAsync(new DeleteGroupsRequest { GroupsNames = [.. request.Keys] }).ConfigureAwait(false);
                     foreach (var result in response.Results)
                     {
-                        request.Settle(
-                            result.GroupId, result.ErrorCode, result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null, true);
+                        var reason = result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null;
+                        request.Settle(result.GroupId, result.ErrorCode, reason, true);
                     }
                 },
                 cancellation,
@@ -78,10 +78,19 @@ public static class GroupAdministration
             string group, IReadOnlyCollection<string>? instanceIds = null, string reason = "Removed by an administrator.",
             CancellationToken cancellation = default)
         {
-            var members = instanceIds is null
-                ? (await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false)).Members.ToDictionary(
-                    member => member.InstanceId ?? member.Id, member => member)
-                : instanceIds.Distinct().ToDictionary(name => name, name => new MemberDescription("", name, "", "", []));
+            Dictionary<string, MemberDescription> members;
+            if (instanceIds is null)
+            {
+                var description = await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false);
+                members = description.Members.ToDictionary(member => member.InstanceId ?? member.Id);
+            }
+            else
+            {
+                members = instanceIds.Distinct().ToDictionary(
+                    instanceId => instanceId,
+                    instanceId => new MemberDescription(Id: "", instanceId, ClientId: "", Host: "", Partitions: []));
+            }
+
             return await admin.Calls.ForEachAsync<string, bool>(
                 $"remove from the group '{group}' the member",
                 members.Keys,
@@ -91,16 +100,7 @@ public static class GroupAdministration
                     var response = await request.RequestAsync(new LeaveGroupRequest
                     {
                         GroupId = group,
-                        Members =
-                        [
-                            .. request.Keys.Select(key => new LeaveGroupRequest.MemberIdentity
-                            {
-                                // Identify a static member by its instance id only, because it may have rejoined with another member id.
-                                MemberId = members[key].InstanceId is null ? members[key].Id : "",
-                                GroupInstanceId = members[key].InstanceId,
-                                Reason = reason,
-                            }),
-                        ],
+                        Members = [.. request.Keys.Select(key => ToMemberIdentity(members[key], reason))],
                     }).ConfigureAwait(false);
                     if (request.Accepts(response.ErrorCode))
                     {
@@ -114,4 +114,12 @@ public static class GroupAdministration
                 changes: true).ConfigureAwait(false);
         }
     }
+
+    private static LeaveGroupRequest.MemberIdentity ToMemberIdentity(MemberDescription member, string reason) => new()
+    {
+        // Identify a static member by its instance id only, because it may have rejoined with another member id.
+        MemberId = member.InstanceId is null ? member.Id : "",
+        GroupInstanceId = member.InstanceId,
+        Reason = reason,
+    };
 }

@@ -65,21 +65,34 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         foreach (var group in response.Groups)
         {
             // Before Kafka 4.0, a group that does not exist is reported as Dead.
-            var code = group.ErrorCode == ErrorCode.None && group.GroupState == Dead ? ErrorCode.GroupIdNotFound : group.ErrorCode;
-            // The assignments of other protocols, such as that of Connect's workers, do not consist of partitions.
-            var isConsumer = group.ProtocolType == GroupMessages.ProtocolType;
-            var members = group.Members.Select(member => new MemberDescription(
-                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost,
-                isConsumer ? GroupMessages.PartitionsOf(member.MemberAssignment) : [])
-            {
-                UserData = isConsumer && member.MemberMetadata.Length > 0
-                    ? GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.MemberMetadata).UserData?.ToArray()
-                    : null,
-            });
+            var isMissing = group.ErrorCode == ErrorCode.None && group.GroupState == Dead;
+            var code = isMissing ? ErrorCode.GroupIdNotFound : group.ErrorCode;
+            var members = group.Members.Select(member => DescribeClassicMember(member, group.ProtocolType));
             Accept(code, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
+    }
+
+    private static MemberDescription DescribeClassicMember(
+        DescribeGroupsResponse.DescribedGroupMember member, string protocolType)
+    {
+        // The assignments of other protocols, such as that of Connect's workers, do not consist of partitions.
+        var isConsumer = protocolType == GroupMessages.ProtocolType;
+        var partitions = isConsumer ? GroupMessages.PartitionsOf(member.MemberAssignment) : [];
+
+        byte[]? userData = null;
+        if (isConsumer && member.MemberMetadata.Length > 0)
+        {
+            var subscription = GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.MemberMetadata);
+            userData = subscription.UserData?.ToArray();
+        }
+
+        return new MemberDescription(
+            member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost, partitions)
+        {
+            UserData = userData,
+        };
     }
 
     /// <summary>Describes share groups (KIP-932).</summary>
@@ -124,13 +137,19 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         foreach (var group in response.Groups)
         {
             // Task n reads partition n of each source topic of its subtopology.
-            var sources = (group.Topology?.Subtopologies ?? []).ToDictionary(
-                part => part.SubtopologyId, part => part.SourceTopics.Concat(part.RepartitionSourceTopics.Select(topic => topic.Name)).ToList());
-            IEnumerable<TopicPartition> PartitionsOf(StreamsGroupDescribeResponse.TaskIds tasks) =>
+            var subtopologies = group.Topology?.Subtopologies ?? [];
+            var sources = subtopologies.ToDictionary(
+                subtopology => subtopology.SubtopologyId,
+                subtopology => subtopology.SourceTopics
+                    .Concat(subtopology.RepartitionSourceTopics.Select(topic => topic.Name))
+                    .ToList());
+
+            IEnumerable<TopicPartition> GetTaskPartitions(StreamsGroupDescribeResponse.TaskIds tasks) =>
                 sources.GetValueOrDefault(tasks.SubtopologyId, [])
                     .SelectMany(topic => tasks.Partitions.Select(partition => new TopicPartition(topic, partition)));
+
             var members = group.Members.Select(member => new MemberDescription(
-                member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, [.. member.Assignment.ActiveTasks.SelectMany(PartitionsOf)]));
+                member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
             Accept(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));

@@ -42,25 +42,16 @@ public static class GroupOffsetAdministration
                         RequireStable = requireStable,
                         Groups = [.. request.Keys.Select(group => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null })],
                     }).ConfigureAwait(false);
-                    var names = version >= FirstWithTopicIds ? await NamesAsync(admin, cancellation).ConfigureAwait(false) : [];
+                    Dictionary<Guid, string>? topicNames = null;
+                    if (version >= FirstWithTopicIds)
+                    {
+                        topicNames = await NamesAsync(admin, cancellation).ConfigureAwait(false);
+                    }
+
                     foreach (var group in response.Groups)
                     {
-                        var offsets = new Dictionary<TopicPartition, CommittedOffset>();
-                        // Skip topic ids without a name: the topic has been deleted meanwhile, and its offsets with it.
-                        foreach (var topic in group.Topics.Where(topic => version < FirstWithTopicIds || names.ContainsKey(topic.TopicId)))
-                        {
-                            var name = version < FirstWithTopicIds ? topic.Name : names[topic.TopicId];
-                            foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= 0))
-                            {
-                                offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
-                                    partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
-                            }
-                        }
-
-                        var unclear = group.Topics.SelectMany(topic => topic.Partitions)
-                            .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
-                        request.Settle(
-                            group.GroupId, group.ErrorCode != ErrorCode.None ? group.ErrorCode : unclear?.ErrorCode ?? ErrorCode.None, null, offsets);
+                        var offsets = ReadCommittedOffsets(group, topicNames);
+                        request.Settle(group.GroupId, FindFirstError(group), null, offsets);
                     }
                 },
                 cancellation);
@@ -94,26 +85,21 @@ public static class GroupOffsetAdministration
                     var response = await request.RequestAsync(new OffsetDeleteRequest
                     {
                         GroupId = group,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(key => key.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
-                            {
-                                Name = topic.Key,
-                                Partitions =
-                                [
-                                    .. topic.Select(partition =>
-                                        new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })
-                                ],
-                            }),
-                        ],
+                        Topics = [.. request.Keys.GroupBy(key => key.Topic).Select(ToOffsetDeleteTopic)],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode))
+                    if (!request.Accepts(response.ErrorCode))
                     {
-                        foreach (var (topic, partition) in response.Topics.SelectMany(
-                            topic => topic.Partitions.Select(partition => (topic, partition))))
+                        return;
+                    }
+
+                    foreach (var topic in response.Topics)
+                    {
+                        foreach (var partition in topic.Partitions)
                         {
-                            var reason = partition.ErrorCode == ErrorCode.GroupSubscribedToTopic ? "Members of the group read the topic." : null;
-                            request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, reason, true);
+                            var key = new TopicPartition(topic.Name, partition.PartitionIndex);
+                            var isSubscribed = partition.ErrorCode == ErrorCode.GroupSubscribedToTopic;
+                            var reason = isSubscribed ? "Members of the group read the topic." : null;
+                            request.Settle(key, partition.ErrorCode, reason, true);
                         }
                     }
                 },
@@ -121,24 +107,84 @@ public static class GroupOffsetAdministration
                 changes: true).ConfigureAwait(false);
     }
 
+    private static OffsetDeleteRequest.OffsetDeleteRequestTopic ToOffsetDeleteTopic(
+        IGrouping<string, TopicPartition> topic)
+    {
+        var partitions = topic.Select(
+            partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition });
+        return new() { Name = topic.Key, Partitions = [.. partitions] };
+    }
+
+    /// <param name="topicNames">Null if the response identifies topics by name.</param>
+    private static Dictionary<TopicPartition, CommittedOffset> ReadCommittedOffsets(
+        OffsetFetchResponse.OffsetFetchResponseGroup group, Dictionary<Guid, string>? topicNames)
+    {
+        var offsets = new Dictionary<TopicPartition, CommittedOffset>();
+        foreach (var topic in group.Topics)
+        {
+            var name = topic.Name;
+            if (topicNames is not null && !topicNames.TryGetValue(topic.TopicId, out name))
+            {
+                // The topic has been deleted meanwhile, and its offsets with it.
+                continue;
+            }
+
+            foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= 0))
+            {
+                offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
+                    partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
+            }
+        }
+
+        return offsets;
+    }
+
+    private static ErrorCode FindFirstError(OffsetFetchResponse.OffsetFetchResponseGroup group)
+    {
+        if (group.ErrorCode != ErrorCode.None)
+        {
+            return group.ErrorCode;
+        }
+
+        var failedPartition = group.Topics
+            .SelectMany(topic => topic.Partitions)
+            .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
+        return failedPartition?.ErrorCode ?? ErrorCode.None;
+    }
+
     private static async Task ListOneAsync(
         AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request, string group, bool requireStable)
     {
         var response = await request.RequestAsync(
             new OffsetFetchRequest { GroupId = group, Topics = null, RequireStable = requireStable }).ConfigureAwait(false);
-        var partitions = response.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition))).ToList();
-        var code = response.ErrorCode != ErrorCode.None
-            ? response.ErrorCode
-            : partitions.Select(partition => partition.partition.ErrorCode).FirstOrDefault(error => error != ErrorCode.None);
-        request.Settle(group, code, null, partitions.Where(partition => partition.partition.CommittedOffset >= 0).ToDictionary(
-            partition => new TopicPartition(partition.Name, partition.partition.PartitionIndex),
-            partition => new CommittedOffset(partition.partition.CommittedOffset, partition.partition.Metadata
-                ?? "", partition.partition.CommittedLeaderEpoch)));
+        var firstError = response.ErrorCode;
+        var offsets = new Dictionary<TopicPartition, CommittedOffset>();
+        foreach (var topic in response.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (firstError == ErrorCode.None)
+                {
+                    firstError = partition.ErrorCode;
+                }
+
+                if (partition.CommittedOffset >= 0)
+                {
+                    var offset = new CommittedOffset(
+                        partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
+                    offsets.Add(new TopicPartition(topic.Name, partition.PartitionIndex), offset);
+                }
+            }
+        }
+
+        request.Settle(group, firstError, null, offsets);
     }
 
-    private static async Task<Dictionary<Guid, string>> NamesAsync(AdminClient admin, CancellationToken cancellation) =>
-        (await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false)).Values.ToDictionary(
-            topic => topic.TopicId, topic => topic.Name!);
+    private static async Task<Dictionary<Guid, string>> NamesAsync(AdminClient admin, CancellationToken cancellation)
+    {
+        var topics = await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
+        return topics.Values.ToDictionary(topic => topic.TopicId, topic => topic.Name!);
+    }
 
     private static async Task CommitAsync(
         AdminClient admin, AdminRequest<TopicPartition, bool> request, string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
@@ -194,9 +240,10 @@ public static class GroupOffsetAdministration
             foreach (var partition in topic.Partitions)
             {
                 // The coordinator returns these codes because a group that has members accepts commits only from them.
-                var reason = partition.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress ? "The group has members." : null;
-                request.Settle(new TopicPartition(names.GetValueOrDefault(topic.TopicId, topic.Name), partition.PartitionIndex),
-                    partition.ErrorCode, reason, true);
+                var hasMembers = partition.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress;
+                var reason = hasMembers ? "The group has members." : null;
+                var name = names.GetValueOrDefault(topic.TopicId, topic.Name);
+                request.Settle(new TopicPartition(name, partition.PartitionIndex), partition.ErrorCode, reason, true);
             }
         }
     }

@@ -66,42 +66,44 @@ public static class LogDirectoryAdministration
                 {
                     var response = await request.RequestAsync(new AlterReplicaLogDirsRequest
                     {
-                        Dirs =
-                        [
-                            .. request.Keys.GroupBy(replica => directories[replica])
-                            .Select(directory => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
-                            {
-                                Path = directory.Key,
-                                Topics =
-                                [
-                                    .. directory.GroupBy(replica => replica.Partition.Topic)
-                                        .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
-                                        {
-                                            Name = topic.Key,
-                                            Partitions = [.. topic.Select(replica => replica.Partition.Partition)]
-                                        }),
-                                ],
-                            }),
-                        ],
+                        Dirs = [.. request.Keys.GroupBy(replica => directories[replica]).Select(ToTargetDirectory)],
                     }).ConfigureAwait(false);
-                    foreach (var (topic, partition) in response.Results.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                    foreach (var topic in response.Results)
                     {
-                        request.Settle(new Replica(new TopicPartition(topic.TopicName, partition.PartitionIndex), request.Broker),
-                            partition.ErrorCode, null, true);
+                        foreach (var result in topic.Partitions)
+                        {
+                            var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
+                            request.Settle(new Replica(partition, request.Broker), result.ErrorCode, null, true);
+                        }
                     }
                 },
                 cancellation).ConfigureAwait(false);
     }
 
-    private static LogDirectory ToDirectory(DescribeLogDirsResponse.DescribeLogDirsResult directory) => new(
-        directory.LogDir,
-        directory.ErrorCode == ErrorCode.None ? null : directory.ErrorCode,
-        directory.TotalBytes < 0 ? null : directory.TotalBytes,
-        directory.UsableBytes < 0 ? null : directory.UsableBytes,
-        directory.IsCordoned,
-        [
-            .. directory.Topics.SelectMany(topic => topic.Partitions.Select(partition =>
-                new LogDirectoryReplica(
-                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag, partition.IsFutureKey))),
-        ]);
+    private static AlterReplicaLogDirsRequest.AlterReplicaLogDir ToTargetDirectory(IGrouping<string, Replica> directory)
+    {
+        var topics = directory
+            .GroupBy(replica => replica.Partition.Topic)
+            .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+            {
+                Name = topic.Key,
+                Partitions = [.. topic.Select(replica => replica.Partition.Partition)],
+            });
+        return new() { Path = directory.Key, Topics = [.. topics] };
+    }
+
+    private static LogDirectory ToDirectory(DescribeLogDirsResponse.DescribeLogDirsResult directory)
+    {
+        ErrorCode? error = directory.ErrorCode == ErrorCode.None ? null : directory.ErrorCode;
+        long? totalBytes = directory.TotalBytes < 0 ? null : directory.TotalBytes;
+        long? usableBytes = directory.UsableBytes < 0 ? null : directory.UsableBytes;
+        var replicas = directory.Topics.SelectMany(
+            topic => topic.Partitions,
+            (topic, partition) => new LogDirectoryReplica(
+                new TopicPartition(topic.Name, partition.PartitionIndex),
+                partition.PartitionSize,
+                partition.OffsetLag,
+                partition.IsFutureKey));
+        return new LogDirectory(directory.LogDir, error, totalBytes, usableBytes, directory.IsCordoned, [.. replicas]);
+    }
 }

@@ -21,28 +21,37 @@ public static class MirrorAdministration
         public async Task<IReadOnlyList<MirrorDescription>> DescribeMirrorsAsync(string? name = null, CancellationToken cancellation = default)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var asked = (await admin.Calls.BrokersAsync(cancellation).ConfigureAwait(false))
-                .Select(broker => RequestAsync(admin, broker, name, timeout)).ToList();
-            await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var brokers = await admin.Calls.BrokersAsync(cancellation).ConfigureAwait(false);
+            var requests = brokers.Select(broker => RequestAsync(admin, broker, name, timeout)).ToList();
+            await ((Task)Task.WhenAll(requests)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
-            // Without any response, awaiting the calls throws the first one's error.
-            var responses = (await Task.WhenAll(asked.FindAll(task => task.IsCompletedSuccessfully) is { Count: > 0 } some ? some : asked)
-                .ConfigureAwait(false)).OrderByDescending(response => response.MetadataOffset).ToList();
-            var reports = responses.SelectMany(response => response.Mirrors).ToLookup(mirror => mirror.Name);
-            List<MirrorDescription> found =
-            [
-                .. responses.Take(1).SelectMany(newest => newest.Mirrors).OrderBy(mirror => mirror.Name, StringComparer.Ordinal)
-                    .Select(mirror => Combine([.. reports[mirror.Name]])),
-            ];
-            if (found.Count <= 0 && name is not null)
+
+            var succeeded = requests.FindAll(task => task.IsCompletedSuccessfully);
+            if (succeeded.Count == 0)
+            {
+                // Throws the error of the first request.
+                await Task.WhenAll(requests).ConfigureAwait(false);
+            }
+
+            var responses = await Task.WhenAll(succeeded).ConfigureAwait(false);
+            var newestFirst = responses.OrderByDescending(response => response.MetadataOffset).ToList();
+            var reports = newestFirst.SelectMany(response => response.Mirrors).ToLookup(mirror => mirror.Name);
+
+            // The broker with the newest metadata decides which mirrors exist.
+            var existingMirrors = newestFirst.FirstOrDefault()?.Mirrors ?? [];
+            var descriptions = existingMirrors
+                .OrderBy(mirror => mirror.Name, StringComparer.Ordinal)
+                .Select(mirror => Combine([.. reports[mirror.Name]]))
+                .ToList();
+            if (descriptions.Count == 0 && name is not null)
             {
                 throw new ClientException(ErrorCode.ResourceNotFound, $"There is no mirror '{name}'.");
             }
 
-            return found;
+            return descriptions;
         }
 
-        /// <summary>Starts a mirror, after a broker has tried its source. Its topics are created a moment later.</summary>
+        /// <summary>Starts a mirror, after a broker has tested the connection to its source. Its topics are created a moment later.</summary>
         /// <param name="settings">See <see cref="MirrorSettings"/>.</param>
         /// <returns>The topics of the source that the settings choose now.</returns>
         public Task<IReadOnlyList<string>> StartMirrorAsync(
@@ -66,24 +75,32 @@ public static class MirrorAdministration
         public Task ResumeMirrorAsync(string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
             AlterAsync(admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
 
-        /// <summary>Removes a mirror. Its switched topics stay, without a way back.</summary>
+        /// <summary>Removes a mirror. Topics that were cut over remain, and can no longer fail back.</summary>
         /// <param name="deleteTopics">Deletes the topics that are not switched. Without it, such topics make the call fail.</param>
         /// <returns>The deleted topics.</returns>
         public Task<IReadOnlyList<string>> StopMirrorAsync(
             string name, bool deleteTopics = false, bool validateOnly = false, CancellationToken cancellation = default) =>
             AlterAsync(admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics, cancellation);
 
-        /// <summary>Has the cluster switch some topics together. They end as switched, or as following with a note that says why.</summary>
+        /// <summary>Starts a cutover of several topics together. They end as switched, or as following with a note that says why.</summary>
         /// <param name="now">Switches with the records that are here, without asking the source.</param>
         /// <param name="patience">How long the cluster waits for the last records.</param>
         public Task BeginMirrorSwitchAsync(
             string name, IEnumerable<string> topics, bool now, TimeSpan patience, bool validateOnly = false,
-            CancellationToken cancellation = default) =>
-            AlterAsync(admin, "cut over topics of", MirrorAction.Switch, name, topics, validateOnly, request =>
-                (request.IsFinal, request.PatienceMs) = (now, (int)Math.Min(patience.TotalMilliseconds, int.MaxValue)), cancellation);
+            CancellationToken cancellation = default)
+        {
+            return AlterAsync(
+                admin, "cut over topics of", MirrorAction.Switch, name, topics, validateOnly, Configure, cancellation);
 
-        /// <summary>Has the new records of switched topics flow to the source.</summary>
-        /// <param name="finish">Also makes the topics read-only, and the source's again once it has all records.</param>
+            void Configure(AlterMirrorRequest request)
+            {
+                request.IsFinal = now;
+                request.PatienceMs = (int)Math.Min(patience.TotalMilliseconds, int.MaxValue);
+            }
+        }
+
+        /// <summary>Starts a failback: new records of switched topics are copied back to the source.</summary>
+        /// <param name="finish">Also makes the topics read-only, and hands them back to the source once it has all records.</param>
         public Task ReturnMirrorTopicsAsync(
             string name, IEnumerable<string> topics, bool finish = false, bool validateOnly = false, CancellationToken cancellation = default) =>
             AlterAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
@@ -103,10 +120,10 @@ public static class MirrorAdministration
 
     private static async Task<IReadOnlyList<string>> AlterAsync(
         AdminClient admin, string verb, MirrorAction action, string name, IEnumerable<string>? topics, bool validateOnly,
-        Action<AlterMirrorRequest>? complete, CancellationToken cancellation)
+        Action<AlterMirrorRequest>? configureRequest, CancellationToken cancellation)
     {
-        List<AlterMirrorRequest.AlteredTopic> named = [.. (topics ?? []).Select(topic => new AlterMirrorRequest.AlteredTopic { Name = topic })];
-        return (await admin.Calls.ForEachAsync<string, IReadOnlyList<string>>(
+        List<AlterMirrorRequest.AlteredTopic> alteredTopics = [.. (topics ?? []).Select(topic => new AlterMirrorRequest.AlteredTopic { Name = topic })];
+        var results = await admin.Calls.ForEachAsync<string, IReadOnlyList<string>>(
             $"{verb} the mirror",
             [name],
             admin.Calls.Routes.Controller,
@@ -124,23 +141,29 @@ public static class MirrorAdministration
                     Mirror = name,
                     Action = (sbyte)action,
                     ValidateOnly = validateOnly,
-                    Topics = named,
+                    Topics = alteredTopics,
                 };
-                complete?.Invoke(message);
+                configureRequest?.Invoke(message);
                 var response = await request.RequestAsync(message).ConfigureAwait(false);
                 request.Settle(name, response.ErrorCode, response.ErrorMessage, response.Topics);
             },
             cancellation,
-            changes: !validateOnly).ConfigureAwait(false))[name];
+            changes: !validateOnly).ConfigureAwait(false);
+        return results[name];
     }
 
     private static async Task<DescribeMirrorsResponse> RequestAsync(AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
     {
         var response = await admin.Calls.OnceAsync<DescribeMirrorsResponse>(
             "describe mirrors",
-            // Not behind a request that waits for the controller, or for a source that is tried.
-            async (open, cancellation) => (await admin.Calls.Routes.Broker<string>(_ => broker)(open, cancellation).ConfigureAwait(false))
-                .Select(share => share with { Use = ConnectionUse.Calls }),
+            async (pending, cancellation) =>
+            {
+                var route = admin.Calls.Routes.Broker<string>(_ => broker);
+                var batches = await route(pending, cancellation).ConfigureAwait(false);
+
+                // The admin connection may be blocked by a request that waits for the controller or tests a source.
+                return batches.Select(batch => batch with { Use = ConnectionUse.Calls });
+            },
             async request =>
             {
                 if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
@@ -157,7 +180,7 @@ public static class MirrorAdministration
         return response;
     }
 
-    /// <param name="reports">Of one mirror, the one with the newest metadata first.</param>
+    /// <param name="reports">The brokers' reports on one mirror, newest metadata first.</param>
     private static MirrorDescription Combine(List<DescribeMirrorsResponse.DescribedMirror> reports)
     {
         var partitions = reports.SelectMany(report => report.Topics)
@@ -165,26 +188,52 @@ public static class MirrorAdministration
             .DistinctBy(entry => (entry.TopicId, entry.Partition.Index))
             .OrderBy(entry => entry.Partition.Index)
             .ToLookup(entry => entry.TopicId, entry => entry.Partition);
-        return new MirrorDescription(
-            reports[0].Name,
-            reports[0].Settings.ToDictionary(setting => setting.Name, setting => setting.Value),
-            reports[0].SourceClusterId,
-            reports[0].IsPaused,
-            reports[0].Topics.ConvertAll(topic => new MirrorTopic(
-                topic.Name, topic.TopicId, topic.SourceTopicId, topic.PartitionCount, (MirrorState)topic.State, topic.Epoch,
-                DateTimeOffset.FromUnixTimeMilliseconds(topic.SinceMs), topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets,
-                topic.Marks.ToDictionary(mark => mark.Name, mark => mark.Value),
-                [
-                    .. partitions[topic.TopicId].Select(partition => new MirrorPartition(
-                        partition.Index, partition.SourceEndOffset < 0
-                            ? null
-                            : partition.SourceEndOffset, partition.EndOffset, partition.HasOpenTransaction, Time(partition.HeardAgoMs),
-                        Time(partition.CaughtUpAgoMs), partition.Error,
-                        IsSealed: partition.SealedEpoch == topic.Epoch) { Notice = partition.Notice }),
-                ])),
-            (reports.Find(report => report.Rounds.Count > 0)?.Rounds ?? []).ConvertAll(round => new MirrorRound(
-                round.Kind, Time(round.AgeMs), round.Error,
-                round.Notes.ConvertAll(note => new MirrorNote(note.Subject, note.Text, note.IsWarning)))));
+        var newest = reports[0];
+        var settings = newest.Settings.ToDictionary(setting => setting.Name, setting => setting.Value);
+        var topics = newest.Topics.ConvertAll(topic => ToMirrorTopic(topic, partitions[topic.TopicId]));
+
+        // Only the node that runs the mirror's supervisor reports rounds.
+        var reportedRounds = reports.Find(report => report.Rounds.Count > 0)?.Rounds ?? [];
+        var rounds = reportedRounds.ConvertAll(round => new MirrorRound(
+            round.Kind,
+            Time(round.AgeMs),
+            round.Error,
+            round.Notes.ConvertAll(note => new MirrorNote(note.Subject, note.Text, note.IsWarning))));
+        return new MirrorDescription(newest.Name, settings, newest.SourceClusterId, newest.IsPaused, topics, rounds);
+    }
+
+    private static MirrorTopic ToMirrorTopic(
+        DescribeMirrorsResponse.DescribedTopic topic,
+        IEnumerable<DescribeMirrorsResponse.DescribedPartition> partitions) => new(
+        topic.Name,
+        topic.TopicId,
+        topic.SourceTopicId,
+        topic.PartitionCount,
+        (MirrorState)topic.State,
+        topic.Epoch,
+        DateTimeOffset.FromUnixTimeMilliseconds(topic.SinceMs),
+        topic.IsForced,
+        topic.IsPaused,
+        topic.Note,
+        topic.SwitchOffsets,
+        topic.Marks.ToDictionary(mark => mark.Name, mark => mark.Value),
+        [.. partitions.Select(partition => ToMirrorPartition(partition, topic.Epoch))]);
+
+    private static MirrorPartition ToMirrorPartition(DescribeMirrorsResponse.DescribedPartition partition, int topicEpoch)
+    {
+        long? sourceEndOffset = partition.SourceEndOffset < 0 ? null : partition.SourceEndOffset;
+        return new MirrorPartition(
+            partition.Index,
+            sourceEndOffset,
+            partition.EndOffset,
+            partition.HasOpenTransaction,
+            Time(partition.HeardAgoMs),
+            Time(partition.CaughtUpAgoMs),
+            partition.Error,
+            IsSealed: partition.SealedEpoch == topicEpoch)
+        {
+            Notice = partition.Notice,
+        };
     }
 
     private static TimeSpan? Time(long ms) => ms < 0 ? null : TimeSpan.FromMilliseconds(ms);

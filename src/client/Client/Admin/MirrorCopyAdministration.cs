@@ -5,8 +5,8 @@ namespace Milena.Client;
 
 /// <summary>A group as a mirror sees it in its own cluster.</summary>
 /// <param name="Type">Empty where the group does not exist.</param>
-/// <param name="Skipped">How many of the changes were not made, because what they were decided on had changed.</param>
-/// <param name="Offsets">Those on mirrored topics.</param>
+/// <param name="Skipped">How many changes were skipped because the state that they were based on had changed.</param>
+/// <param name="Offsets">The group's offsets on mirrored topics.</param>
 internal sealed record MirroredGroup(string Type, bool HasMembers, int Skipped, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets);
 
 /// <param name="SourceOffset">The group's offset on the source when it was last read; -1 for none.</param>
@@ -14,13 +14,13 @@ internal sealed record MirroredGroup(string Type, bool HasMembers, int Skipped, 
 /// <param name="IsRead">Whether members subscribe to the topic.</param>
 internal sealed record MirroredOffset(long Offset, string Metadata, long SourceOffset, bool IsCopied, bool IsRead = false);
 
-/// <param name="Former">What the change was decided on; null for no offset.</param>
+/// <param name="Former">The offset that the change is based on; null if there was none.</param>
 /// <param name="Next">Null keeps the offset, and only notes <paramref name="SourceOffset"/>.</param>
 /// <param name="IsCopied">False where <paramref name="Next"/> only corrects an offset that a client has committed.</param>
 internal sealed record MirroredOffsetChange(
     MirrorTopic Topic, int Partition, MirroredOffset? Former, CommittedOffset? Next, long SourceOffset, bool IsCopied = true);
 
-/// <summary>What a cluster keeps of a password.</summary>
+/// <summary>The SCRAM credential that a cluster stores in place of a password.</summary>
 internal sealed record ScramKeys(
     string User, ScramMechanism Mechanism, int Iterations, ReadOnlyMemory<byte> Salt, ReadOnlyMemory<byte> StoredKey, ReadOnlyMemory<byte> ServerKey);
 
@@ -78,44 +78,21 @@ internal static class MirrorCopyAdministration
                     var version = request.VersionOf(ApiKey.OffsetFetch);
                     var topics = partitions.Where(partition => topicIds.ContainsKey(partition.Topic))
                         .ToLookup(partition => partition.Topic, partition => partition.Partition);
-                    var query = new OffsetFetchRequest { RequireStable = version >= FirstWithStableOffsets };
-                    if (version < FirstWithSeveralGroups)
+                    var query = CreateOffsetFetchRequest(version, group, topics, topicIds);
+                    var response = await request.RequestAsync(query).ConfigureAwait(false);
+
+                    Dictionary<Guid, string> topicNames = [];
+                    if (version >= FirstWithTopicIds)
                     {
-                        query.GroupId = group;
-                        query.Topics = [.. topics.Select(
-                            topic => new OffsetFetchRequest.OffsetFetchRequestTopic { Name = topic.Key, PartitionIndexes = [.. topic] })];
-                    }
-                    else
-                    {
-                        query.Groups.Add(new()
-                        {
-                            GroupId = group,
-                            Topics = [.. topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
-                            {
-                                Name = topic.Key,
-                                TopicId = topicIds[topic.Key],
-                                PartitionIndexes = [.. topic],
-                            })],
-                        });
+                        topicNames = topics.ToDictionary(topic => topicIds[topic.Key], topic => topic.Key);
                     }
 
-                    var response = await request.RequestAsync(query).ConfigureAwait(false);
-                    var names = version >= FirstWithTopicIds ? topics.ToDictionary(topic => topicIds[topic.Key], topic => topic.Key) : [];
-                    var found = response.Topics.SelectMany(topic => topic.Partitions.Select(
-                            partition => (topic.Name, partition.PartitionIndex, partition.ErrorCode, partition.CommittedOffset, partition.Metadata)))
-                        .Concat(response.Groups.SelectMany(result => result.Topics)
-                            .SelectMany(topic => topic.Partitions.Select(partition => (
-                            Name: names.GetValueOrDefault(topic.TopicId, topic.Name),
-                            partition.PartitionIndex, partition.ErrorCode, partition.CommittedOffset, partition.Metadata))))
-                        .ToList();
-                    var error = response.Groups.Select(result => result.ErrorCode).Append(response.ErrorCode)
-                        .Concat(found.Select(entry => entry.ErrorCode))
-                        .FirstOrDefault(code => code is not (ErrorCode.None or ErrorCode.UnstableOffsetCommit or ErrorCode.UnknownTopicOrPartition));
-                    request.Settle("", error, null, found.ToDictionary(
-                        entry => new TopicPartition(entry.Name, entry.PartitionIndex),
-                        entry => entry.ErrorCode == ErrorCode.UnstableOffsetCommit
-                            ? default(CommittedOffset?)
-                            : new CommittedOffset(entry.CommittedOffset, entry.Metadata ?? "")));
+                    var fetched = ReadFetchedOffsets(response, topicNames);
+                    var error = response.Groups.Select(result => result.ErrorCode)
+                        .Append(response.ErrorCode)
+                        .Concat(fetched.Select(entry => entry.Error))
+                        .FirstOrDefault(IsOffsetFetchFailure);
+                    request.Settle("", error, null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
                 },
                 cancellation);
 
@@ -154,6 +131,68 @@ internal static class MirrorCopyAdministration
                 cancellation);
     }
 
+    private static OffsetFetchRequest CreateOffsetFetchRequest(
+        short version, string group, ILookup<string, int> topics, IReadOnlyDictionary<string, Guid> topicIds)
+    {
+        var request = new OffsetFetchRequest { RequireStable = version >= FirstWithStableOffsets };
+        if (version < FirstWithSeveralGroups)
+        {
+            var namedTopics = topics.Select(topic =>
+                new OffsetFetchRequest.OffsetFetchRequestTopic { Name = topic.Key, PartitionIndexes = [.. topic] });
+            request.GroupId = group;
+            request.Topics = [.. namedTopics];
+            return request;
+        }
+
+        var groupTopics = topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+        {
+            Name = topic.Key,
+            TopicId = topicIds[topic.Key],
+            PartitionIndexes = [.. topic],
+        });
+        request.Groups.Add(new() { GroupId = group, Topics = [.. groupTopics] });
+        return request;
+    }
+
+    /// <summary>Reads both layouts: older versions list topics at the top level, newer ones under each group.</summary>
+    private static List<FetchedOffset> ReadFetchedOffsets(OffsetFetchResponse response, Dictionary<Guid, string> topicNames)
+    {
+        var offsets = new List<FetchedOffset>();
+        foreach (var topic in response.Topics)
+        {
+            foreach (var result in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                offsets.Add(new FetchedOffset(partition, result.ErrorCode, result.CommittedOffset, result.Metadata));
+            }
+        }
+
+        foreach (var topic in response.Groups.SelectMany(group => group.Topics))
+        {
+            var name = topicNames.GetValueOrDefault(topic.TopicId, topic.Name);
+            foreach (var result in topic.Partitions)
+            {
+                var partition = new TopicPartition(name, result.PartitionIndex);
+                offsets.Add(new FetchedOffset(partition, result.ErrorCode, result.CommittedOffset, result.Metadata));
+            }
+        }
+
+        return offsets;
+    }
+
+    private static bool IsOffsetFetchFailure(ErrorCode code) =>
+        code is not (ErrorCode.None or ErrorCode.UnstableOffsetCommit or ErrorCode.UnknownTopicOrPartition);
+
+    private static CommittedOffset? ToStableOffset(FetchedOffset fetched)
+    {
+        if (fetched.Error == ErrorCode.UnstableOffsetCommit)
+        {
+            return null;
+        }
+
+        return new CommittedOffset(fetched.Offset, fetched.Metadata ?? "");
+    }
+
     private static CopyGroupOffsetsRequest.OffsetChange ToWire(MirroredOffsetChange change) => new()
     {
         TopicId = change.Topic.Id,
@@ -167,4 +206,6 @@ internal static class MirrorCopyAdministration
         IsCopied = change.IsCopied,
         SourceOffset = change.SourceOffset,
     };
+
+    private readonly record struct FetchedOffset(TopicPartition Partition, ErrorCode Error, long Offset, string? Metadata);
 }

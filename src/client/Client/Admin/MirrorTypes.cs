@@ -16,32 +16,41 @@ public sealed record MirrorDescription(
 /// <param name="Since">When the state began.</param>
 /// <param name="IsForced">Whether it is, or was, switched without asking the source.</param>
 /// <param name="IsPaused">Whether it or its mirror is paused.</param>
-/// <param name="Note">What people should know about the state, such as why the last switch was refused.</param>
-/// <param name="SwitchOffsets">The end offsets at the last switch, by partition.</param>
-/// <param name="Marks">Small facts that the mirror has stored for itself.</param>
+/// <param name="Note">An explanation of the state for operators, such as why the last cutover was refused.</param>
+/// <param name="SwitchOffsets">The end offsets at the last cutover, by partition.</param>
+/// <param name="Marks">Key-value pairs that the mirror stores for its own use.</param>
 /// <param name="Partitions">Only those whose leaders have reported, and none while the topic is writable.</param>
 public sealed record MirrorTopic(
     string Name, Guid Id, Guid SourceTopicId, int PartitionCount, MirrorState State, int Epoch, DateTimeOffset Since, bool IsForced, bool IsPaused,
     string? Note, IReadOnlyList<long> SwitchOffsets, IReadOnlyDictionary<string, string> Marks, IReadOnlyList<MirrorPartition> Partitions)
 {
-    /// <summary>When the last switch let writers in; <see cref="Since"/> if there was none.</summary>
-    public DateTimeOffset SwitchedAt => Marks.TryGetValue(MirrorMarks.SwitchedAt, out var ms)
-        ? DateTimeOffset.FromUnixTimeMilliseconds(long.Parse(ms, CultureInfo.InvariantCulture))
-        : Since;
+    /// <summary>When the last cutover made the topic writable; <see cref="Since"/> if there was none.</summary>
+    public DateTimeOffset SwitchedAt
+    {
+        get
+        {
+            if (!Marks.TryGetValue(MirrorMarks.SwitchedAt, out var timestampMs))
+            {
+                return Since;
+            }
+
+            return DateTimeOffset.FromUnixTimeMilliseconds(long.Parse(timestampMs, CultureInfo.InvariantCulture));
+        }
+    }
 }
 
-/// <summary>How far a mirrored partition is.</summary>
+/// <summary>The replication progress of a mirrored partition.</summary>
 /// <param name="SourceEndOffset">The source's high watermark at its last response; null if unknown.</param>
 /// <param name="EndOffset">The high watermark here.</param>
-/// <param name="HeardAgo">Since the source last responded; null if it has not responded to this leader.</param>
-/// <param name="CaughtUpAgo">Since the partition last had all that the source had; null if it never had under this leader.</param>
-/// <param name="Error">Why it does not follow; null if it does.</param>
+/// <param name="HeardAgo">Time since the source last responded; null if it has not responded to this leader.</param>
+/// <param name="CaughtUpAgo">Time since the partition was last caught up; null if it never was under this leader.</param>
+/// <param name="Error">Why the partition does not replicate; null if it does.</param>
 /// <param name="IsSealed">Whether its end is final, while the topic is sealed or handed back.</param>
 public sealed record MirrorPartition(
     int Partition, long? SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error,
     bool IsSealed)
 {
-    /// <summary>The last thing that its leader has found worth knowing, such as records that the source deleted before they were copied.</summary>
+    /// <summary>The leader's latest notice, such as that the source deleted records before they were copied.</summary>
     public string? Notice { get; init; }
 }
 
@@ -49,8 +58,8 @@ public sealed record MirrorPartition(
 /// <param name="IsWarning">Whether an operator must act.</param>
 public sealed record MirrorNote(string Subject, string Text, bool IsWarning = false);
 
-/// <summary>How the copying of one kind of things fares, such as topics, groups or schemas.</summary>
-/// <param name="Age">Since the last round that succeeded; null if none has yet.</param>
+/// <summary>The status of the periodic copying of one resource kind, such as topics, groups or schemas.</summary>
+/// <param name="Age">Time since the last successful round; null if there was none yet.</param>
 /// <param name="Error">Why the last round failed; null if it did not.</param>
 /// <param name="Notes">Those of the last round that succeeded.</param>
 public sealed record MirrorRound(string Kind, TimeSpan? Age, string? Error, IReadOnlyList<MirrorNote> Notes);

@@ -14,10 +14,10 @@ public static class PartitionAdministration
         public async Task<IReadOnlyDictionary<int, FoundOffset>> ListOffsetsAsync(
             string topic, OffsetSpec spec, bool readCommitted = false, CancellationToken cancellation = default)
         {
-            var described = await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
-            var results = await admin.ListOffsetsAsync(
-                described.Partitions.ToDictionary(partition => new TopicPartition(topic, partition.Partition), _ => spec), readCommitted,
-                cancellation).ConfigureAwait(false);
+            var description = await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
+            var specs = description.Partitions.ToDictionary(
+                partition => new TopicPartition(topic, partition.Partition), _ => spec);
+            var results = await admin.ListOffsetsAsync(specs, readCommitted, cancellation).ConfigureAwait(false);
             results.ThrowIfFailed();
             return results.Values.ToDictionary(result => result.Key.Partition, result => result.Value);
         }
@@ -49,22 +49,19 @@ public static class PartitionAdministration
                 admin.Calls.Routes.Leader<TopicPartition>(partition => partition),
                 async request =>
                 {
+                    var topics = request.Keys.GroupBy(key => key.Topic);
                     var response = await request.RequestAsync(new DeleteRecordsRequest
                     {
                         TimeoutMs = request.TimeoutMs,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(key => key.Topic).Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
-                            {
-                                Name = topic.Key,
-                                Partitions = [.. topic.Select(partition =>
-                                    new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = partition.Partition, Offset = before[partition] ?? -1 })],
-                            }),
-                        ],
+                        Topics = [.. topics.Select(topic => ToDeleteRecordsTopic(topic, before))],
                     }).ConfigureAwait(false);
-                    foreach (var (topic, partition) in response.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                    foreach (var topic in response.Topics)
                     {
-                        request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, null, partition.LowWatermark);
+                        foreach (var result in topic.Partitions)
+                        {
+                            var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                            request.Settle(partition, result.ErrorCode, null, result.LowWatermark);
+                        }
                     }
                 },
                 cancellation);
@@ -94,13 +91,18 @@ public static class PartitionAdministration
                                 }),
                         ],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode))
+                    if (!request.Accepts(response.ErrorCode))
                     {
-                        foreach (var (topic, partition) in response.ReplicaElectionResults.SelectMany(
-                            topic => topic.PartitionResult.Select(partition => (topic, partition))))
+                        return;
+                    }
+
+                    foreach (var topic in response.ReplicaElectionResults)
+                    {
+                        foreach (var result in topic.PartitionResult)
                         {
-                            var code = partition.ErrorCode == ErrorCode.ElectionNotNeeded ? ErrorCode.None : partition.ErrorCode;
-                            request.Settle(new TopicPartition(topic.Topic, partition.PartitionId), code, partition.ErrorMessage, true);
+                            var partition = new TopicPartition(topic.Topic, result.PartitionId);
+                            var code = result.ErrorCode == ErrorCode.ElectionNotNeeded ? ErrorCode.None : result.ErrorCode;
+                            request.Settle(partition, code, result.ErrorMessage, true);
                         }
                     }
                 },
@@ -125,32 +127,23 @@ public static class PartitionAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
+                    var topics = request.Keys.GroupBy(key => key.Topic);
                     var response = await request.RequestAsync(new AlterPartitionReassignmentsRequest
                     {
                         TimeoutMs = request.TimeoutMs,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(key => key.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
-                            {
-                                Name = topic.Key,
-                                Partitions =
-                                [
-                                    .. topic.Select(partition => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                                    {
-                                        PartitionIndex = partition.Partition,
-                                        Replicas = replicas[partition] is { } brokers ? [.. brokers] : null,
-                                    }),
-                                ],
-                            }),
-                        ],
+                        Topics = [.. topics.Select(topic => ToReassignableTopic(topic, replicas))],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
                     {
-                        foreach (var (topic, partition) in response.Responses.SelectMany(
-                            topic => topic.Partitions.Select(partition => (topic, partition))))
+                        return;
+                    }
+
+                    foreach (var topic in response.Responses)
+                    {
+                        foreach (var result in topic.Partitions)
                         {
-                            request.Settle(
-                                new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
+                            var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, true);
                         }
                     }
                 },
@@ -176,13 +169,48 @@ public static class PartitionAdministration
                                 PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, response.Topics
-                        .SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition)))
-                        .ToDictionary(
-                            entry => new TopicPartition(entry.Name, entry.partition.PartitionIndex),
-                            entry => new Reassignment(entry.partition.Replicas, entry.partition.AddingReplicas, entry.partition.RemovingReplicas)));
+                    request.Settle("", response.ErrorCode, response.ErrorMessage, ReadReassignments(response));
                 },
                 cancellation);
+    }
+
+    private static DeleteRecordsRequest.DeleteRecordsTopic ToDeleteRecordsTopic(
+        IGrouping<string, TopicPartition> topic, IReadOnlyDictionary<TopicPartition, long?> before)
+    {
+        const long upToHighWatermark = -1;
+        var partitions = topic.Select(partition => new DeleteRecordsRequest.DeleteRecordsPartition
+        {
+            PartitionIndex = partition.Partition,
+            Offset = before[partition] ?? upToHighWatermark,
+        });
+        return new() { Name = topic.Key, Partitions = [.. partitions] };
+    }
+
+    private static AlterPartitionReassignmentsRequest.ReassignableTopic ToReassignableTopic(
+        IGrouping<string, TopicPartition> topic, IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas)
+    {
+        var partitions = topic.Select(partition => new AlterPartitionReassignmentsRequest.ReassignablePartition
+        {
+            PartitionIndex = partition.Partition,
+            Replicas = replicas[partition]?.ToList(),
+        });
+        return new() { Name = topic.Key, Partitions = [.. partitions] };
+    }
+
+    private static Dictionary<TopicPartition, Reassignment> ReadReassignments(ListPartitionReassignmentsResponse response)
+    {
+        var reassignments = new Dictionary<TopicPartition, Reassignment>();
+        foreach (var topic in response.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                reassignments.Add(
+                    new TopicPartition(topic.Name, partition.PartitionIndex),
+                    new Reassignment(partition.Replicas, partition.AddingReplicas, partition.RemovingReplicas));
+            }
+        }
+
+        return reassignments;
     }
 
     private static async Task ListOffsetsAsync(
@@ -190,13 +218,14 @@ public static class PartitionAdministration
     {
         var version = request.VersionOf(ApiKey.ListOffsets);
         // An older broker would mistake the negative constant of a newer offset spec for a timestamp.
-        var asked = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
-        foreach (var partition in asked[false])
+        var partitionsBySupport = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
+        foreach (var partition in partitionsBySupport[false])
         {
             request.Settle(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", null!);
         }
 
-        if (!asked[true].Any())
+        var supported = partitionsBySupport[true];
+        if (!supported.Any())
         {
             return;
         }
@@ -208,7 +237,7 @@ public static class PartitionAdministration
             TimeoutMs = request.TimeoutMs,
             Topics =
             [
-                .. asked[true].GroupBy(partition => partition.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+                .. supported.GroupBy(partition => partition.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
                 {
                     Name = topic.Key,
                     Partitions = [.. topic.Select(partition =>
@@ -216,12 +245,20 @@ public static class PartitionAdministration
                 }),
             ],
         }).ConfigureAwait(false);
-        foreach (var (topic, partition) in response.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+        foreach (var topic in response.Topics)
         {
-            request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, null, new FoundOffset(
-                partition.Offset < 0 ? null : partition.Offset,
-                partition.Timestamp < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(partition.Timestamp),
-                partition.LeaderEpoch));
+            foreach (var result in topic.Partitions)
+            {
+                var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                request.Settle(partition, result.ErrorCode, null, ToFoundOffset(result));
+            }
         }
+    }
+
+    private static FoundOffset ToFoundOffset(ListOffsetsResponse.ListOffsetsPartitionResponse result)
+    {
+        long? offset = result.Offset < 0 ? null : result.Offset;
+        DateTimeOffset? time = result.Timestamp < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(result.Timestamp);
+        return new FoundOffset(offset, time, result.LeaderEpoch);
     }
 }

@@ -11,24 +11,25 @@ public readonly record struct OffsetSpec
         FirstVersion = firstVersion;
     }
 
-    /// <summary>The first record that is left.</summary>
-    public static OffsetSpec Earliest { get; } = new(-2, 1);
+    /// <summary>The log start offset.</summary>
+    public static OffsetSpec Earliest { get; } = new(timestamp: -2, firstVersion: 1);
 
     /// <summary>The offset after the last record that consumers may read.</summary>
-    public static OffsetSpec Latest { get; } = new(-1, 1);
+    public static OffsetSpec Latest { get; } = new(timestamp: -1, firstVersion: 1);
 
     /// <summary>The record with the largest timestamp (Kafka 3.0).</summary>
-    public static OffsetSpec MaxTimestamp { get; } = new(-3, 7);
+    public static OffsetSpec MaxTimestamp { get; } = new(timestamp: -3, firstVersion: 7);
 
     /// <summary>The first record on the leader's own disks, where older ones lie in tiered storage (Kafka 3.4).</summary>
-    public static OffsetSpec EarliestLocal { get; } = new(-4, 8);
+    public static OffsetSpec EarliestLocal { get; } = new(timestamp: -4, firstVersion: 8);
 
     /// <summary>The last record in tiered storage (Kafka 3.9).</summary>
-    public static OffsetSpec LatestTiered { get; } = new(-5, 9);
+    public static OffsetSpec LatestTiered { get; } = new(timestamp: -5, firstVersion: 9);
 
     /// <summary>The value of the request's timestamp field.</summary>
     internal long Timestamp { get; }
 
+    /// <summary>The first version of ListOffsets that supports this spec.</summary>
     internal short FirstVersion { get; }
 
     /// <summary>The first record whose timestamp is at or after this time.</summary>

@@ -43,9 +43,12 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     }
 
     /// <summary>Call it after the response was read. Fails the entities that the response did not mention.</summary>
-    public void End(IEnumerable<TKey> entities, int broker) => GiveUp(
-        entities.Where(key => _open.TryGetValue(key, out var problem) && problem.Code == ErrorCode.None), ErrorCode.UnknownServerError,
-        $"Broker {broker} does not mention it in its response.");
+    public void End(IEnumerable<TKey> entities, int broker)
+    {
+        // The query is deferred, and so runs under the lock.
+        var unmentioned = entities.Where(key => _open.TryGetValue(key, out var error) && error.Code == ErrorCode.None);
+        GiveUp(unmentioned, ErrorCode.UnknownServerError, $"Broker {broker} does not mention it in its response.");
+    }
 
     /// <summary>Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.</summary>
     public void Reject(TKey key, ErrorCode code, string? message)
@@ -57,7 +60,9 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
                 return;
             }
 
-            if (!IsTemporary(code) && !(code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId && isNew(key)))
+            var isUnknownTopic = code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
+            var isUnknownNewTopic = isUnknownTopic && isNew(key);
+            if (!IsTemporary(code) && !isUnknownNewTopic)
             {
                 Fail(key, code, message);
                 return;
@@ -97,8 +102,15 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         {
             foreach (var key in entities.Where(_open.ContainsKey).ToList())
             {
+                if (code is not null)
+                {
+                    Fail(key, code.Value, message);
+                    continue;
+                }
+
                 var (lastCode, lastMessage) = _open[key];
-                Fail(key, code ?? (lastCode == ErrorCode.None ? ErrorCode.RequestTimedOut : lastCode), code is null ? lastMessage : message);
+                var finalCode = lastCode == ErrorCode.None ? ErrorCode.RequestTimedOut : lastCode;
+                Fail(key, finalCode, lastMessage);
             }
         }
     }
@@ -109,9 +121,15 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     private void Fail(TKey key, ErrorCode code, string? message)
     {
         _open.Remove(key);
-        var name = key is string text ? text.Length > 0 ? $" '{text}'" : "" : $" {key}";
-        Errors[key] = new ClientException(
-            code, $"Cannot {action}{name}: {(string.IsNullOrEmpty(message) ? $"{code}." : message)}{(_unsure.Contains(key) ? Unsure : "")}");
+        var name = key switch
+        {
+            "" => "",
+            string text => $" '{text}'",
+            _ => $" {key}",
+        };
+        var reason = string.IsNullOrEmpty(message) ? $"{code}." : message;
+        var hint = _unsure.Contains(key) ? Unsure : "";
+        Errors[key] = new ClientException(code, $"Cannot {action}{name}: {reason}{hint}");
     }
 
     /// <summary>

@@ -8,9 +8,17 @@ public sealed record QuotaEntity(string? User = null, string? ClientId = null, s
     /// <summary>Stands for all names that have no quota of their own.</summary>
     public const string Default = "<default>";
 
-    internal IEnumerable<(string Type, string? Name)> Parts =>
-        new[] { ("user", User), ("client-id", ClientId), ("ip", Ip) }.Where(part => part.Item2 is not null)
-            .Select(part => (part.Item1, part.Item2 == Default ? null : part.Item2));
+    /// <summary>The entity's components in the protocol's form, in which a null name means the default entity.</summary>
+    internal IEnumerable<(string Type, string? Name)> Parts
+    {
+        get
+        {
+            (string Type, string? Name)[] parts = [("user", User), ("client-id", ClientId), ("ip", Ip)];
+            return parts
+                .Where(part => part.Name is not null)
+                .Select(part => (part.Type, part.Name == Default ? null : part.Name));
+        }
+    }
 
     internal static QuotaEntity Of(IEnumerable<(string Type, string? Name)> parts)
     {
@@ -33,8 +41,8 @@ public static class QuotaAdministration
                 admin.Calls.Routes.Any,
                 async request =>
                 {
-                    const sbyte exactly = 0;
-                    const sbyte defaultEntity = 1;
+                    const sbyte matchExactName = 0;
+                    const sbyte matchDefaultEntity = 1;
                     var response = await request.RequestAsync(new DescribeClientQuotasRequest
                     {
                         Components =
@@ -43,14 +51,19 @@ public static class QuotaAdministration
                                 new DescribeClientQuotasRequest.ComponentData
                                 {
                                     EntityType = part.Type,
-                                    MatchType = part.Name is null ? defaultEntity : exactly,
+                                    MatchType = part.Name is null ? matchDefaultEntity : matchExactName,
                                     Match = part.Name
                                 }),
                         ],
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, (response.Entries ?? []).ToDictionary(
-                        entry => QuotaEntity.Of(entry.Entity.Select(part => (part.EntityType, part.EntityName))),
-                        entry => (IReadOnlyDictionary<string, double>)entry.Values.ToDictionary(value => value.Key, value => value.Value)));
+                    var quotas = new Dictionary<QuotaEntity, IReadOnlyDictionary<string, double>>();
+                    foreach (var entry in response.Entries ?? [])
+                    {
+                        var parts = entry.Entity.Select(part => (part.EntityType, part.EntityName));
+                        quotas.Add(QuotaEntity.Of(parts), entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
+                    }
+
+                    request.Settle("", response.ErrorCode, response.ErrorMessage, quotas);
                 },
                 cancellation);
 
@@ -64,19 +77,18 @@ public static class QuotaAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
+                    var parts = entity.Parts.Select(part =>
+                        new AlterClientQuotasRequest.EntityData { EntityType = part.Type, EntityName = part.Name });
+                    var operations = quotas.Select(quota => new AlterClientQuotasRequest.OpData
+                    {
+                        Key = quota.Key,
+                        Value = quota.Value ?? 0,
+                        Remove = quota.Value is null,
+                    });
                     var response = await request.RequestAsync(new AlterClientQuotasRequest
                     {
                         ValidateOnly = validateOnly,
-                        Entries =
-                        [
-                            new()
-                            {
-                                Entity = [.. entity.Parts.Select(
-                                    part => new AlterClientQuotasRequest.EntityData { EntityType = part.Type, EntityName = part.Name })],
-                                Ops = [.. quotas.Select(quota =>
-                                    new AlterClientQuotasRequest.OpData { Key = quota.Key, Value = quota.Value ?? 0, Remove = quota.Value is null })],
-                            },
-                        ],
+                        Entries = [new() { Entity = [.. parts], Ops = [.. operations] }],
                     }).ConfigureAwait(false);
                     var result = response.Entries.Single();
                     request.Settle("", result.ErrorCode, result.ErrorMessage, true);

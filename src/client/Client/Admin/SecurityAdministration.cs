@@ -31,17 +31,15 @@ public static class SecurityAdministration
                         Operation = (sbyte)filter.Operation,
                         PermissionType = (sbyte)filter.Permission,
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage,
-                    [
-                        .. response.Resources.SelectMany(resource => resource.Acls.Select(acl => new AclRule(
-                            (AclResourceType)resource.ResourceType,
-                            resource.ResourceName,
-                            acl.Principal,
-                            (AclOperation)acl.Operation,
-                            (AclPermission)acl.PermissionType,
-                            (AclPattern)resource.PatternType,
-                            acl.Host))),
-                    ]);
+                    var rules = response.Resources.SelectMany(resource => resource.Acls.Select(acl => new AclRule(
+                        (AclResourceType)resource.ResourceType,
+                        resource.ResourceName,
+                        acl.Principal,
+                        (AclOperation)acl.Operation,
+                        (AclPermission)acl.PermissionType,
+                        (AclPattern)resource.PatternType,
+                        acl.Host)));
+                    request.Settle("", response.ErrorCode, response.ErrorMessage, [.. rules]);
                 },
                 cancellation);
 
@@ -105,17 +103,17 @@ public static class SecurityAdministration
                     foreach (var (filter, result) in request.Keys.Zip(response.FilterResults))
                     {
                         var rejected = result.MatchingAcls.Find(acl => acl.ErrorCode != ErrorCode.None);
-                        request.Settle(filter, rejected?.ErrorCode ?? result.ErrorCode, rejected?.ErrorMessage ?? result.ErrorMessage,
-                        [
-                            .. result.MatchingAcls.Select(acl => new AclRule(
-                                (AclResourceType)acl.ResourceType,
-                                acl.ResourceName,
-                                acl.Principal,
-                                (AclOperation)acl.Operation,
-                                (AclPermission)acl.PermissionType,
-                                (AclPattern)acl.PatternType,
-                                acl.Host)),
-                        ]);
+                        var code = rejected?.ErrorCode ?? result.ErrorCode;
+                        var message = rejected?.ErrorMessage ?? result.ErrorMessage;
+                        var deletedRules = result.MatchingAcls.Select(acl => new AclRule(
+                            (AclResourceType)acl.ResourceType,
+                            acl.ResourceName,
+                            acl.Principal,
+                            (AclOperation)acl.Operation,
+                            (AclPermission)acl.PermissionType,
+                            (AclPattern)acl.PatternType,
+                            acl.Host));
+                        request.Settle(filter, code, message, [.. deletedRules]);
                     }
                 },
                 cancellation);
@@ -128,10 +126,15 @@ public static class SecurityAdministration
                 async request =>
                 {
                     var response = await request.RequestAsync(new DescribeUserScramCredentialsRequest { Users = null }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, response.Results.ToDictionary(
-                        user => user.User,
-                        user => (IReadOnlyList<ScramCredential>)[.. user.CredentialInfos.Select(
-                            info => new ScramCredential((ScramMechanism)info.Mechanism, info.Iterations))]));
+                    var users = new Dictionary<string, IReadOnlyList<ScramCredential>>();
+                    foreach (var result in response.Results)
+                    {
+                        var credentials = result.CredentialInfos.Select(
+                            info => new ScramCredential((ScramMechanism)info.Mechanism, info.Iterations));
+                        users.Add(result.User, [.. credentials]);
+                    }
+
+                    request.Settle("", response.ErrorCode, response.ErrorMessage, users);
                 },
                 cancellation);
 
@@ -144,11 +147,15 @@ public static class SecurityAdministration
         {
             // The password itself never leaves this process.
             var salt = RandomNumberGenerator.GetBytes(SaltBytes);
-            var (hash, bytes) = mechanism == ScramMechanism.Sha256 ? (HashAlgorithmName.SHA256, 32) : (HashAlgorithmName.SHA512, 64);
-            var salted = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash, bytes);
+            var (hash, hashBytes) = mechanism switch
+            {
+                ScramMechanism.Sha256 => (HashAlgorithmName.SHA256, SHA256.HashSizeInBytes),
+                _ => (HashAlgorithmName.SHA512, SHA512.HashSizeInBytes),
+            };
+            var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash, hashBytes);
             return admin.AlterScramUserAsync(user, new AlterUserScramCredentialsRequest
             {
-                Upsertions = [new() { Name = user, Mechanism = (sbyte)mechanism, Iterations = iterations, Salt = salt, SaltedPassword = salted }],
+                Upsertions = [new() { Name = user, Mechanism = (sbyte)mechanism, Iterations = iterations, Salt = salt, SaltedPassword = saltedPassword }],
             }, cancellation);
         }
 

@@ -41,7 +41,7 @@ public enum AclPattern : sbyte
     Prefixed = 4,
 }
 
-/// <summary>Has Kafka's numeric values.</summary>
+/// <summary>Whether a rule allows or denies, with Kafka's numeric values.</summary>
 public enum AclPermission : sbyte
 {
     /// <summary>Only in filters.</summary>
@@ -80,7 +80,7 @@ public sealed record AclFilter(
     AclPattern Pattern = AclPattern.Any,
     string? Host = null);
 
-/// <summary>Has Kafka's numeric values.</summary>
+/// <summary>A SCRAM mechanism, with Kafka's numeric values.</summary>
 public enum ScramMechanism : sbyte
 {
     /// <summary>A mechanism that this client does not know.</summary>

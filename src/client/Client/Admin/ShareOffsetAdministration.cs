@@ -26,18 +26,7 @@ public static class ShareOffsetAdministration
                     }).ConfigureAwait(false);
                     foreach (var group in response.Groups)
                     {
-                        var partitions = group.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.TopicName, partition)));
-                        // A partition whose state cannot be read now must not look like one that the group has never read.
-                        var unclear = partitions.Select(partition => partition.partition.ErrorCode)
-                            .FirstOrDefault(error => error is not (ErrorCode.None
-                            or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed));
-                        request.Settle(
-                            group.GroupId,
-                            group.ErrorCode != ErrorCode.None ? group.ErrorCode : unclear,
-                            group.ErrorMessage,
-                            partitions.Where(partition => partition.partition is { ErrorCode: ErrorCode.None, StartOffset: >= 0 }).ToDictionary(
-                                partition => new TopicPartition(partition.TopicName, partition.partition.PartitionIndex),
-                                partition => new CommittedOffset(partition.partition.StartOffset, "", partition.partition.LeaderEpoch)));
+                        request.Settle(group.GroupId, FindFirstError(group), group.ErrorMessage, ReadStartOffsets(group));
                     }
                 },
                 cancellation);
@@ -52,31 +41,23 @@ public static class ShareOffsetAdministration
                 admin.Calls.Routes.Coordinator<TopicPartition>(CoordinatorKind.Group, _ => group),
                 async request =>
                 {
+                    var topics = request.Keys.GroupBy(key => key.Topic);
                     var response = await request.RequestAsync(new AlterShareGroupOffsetsRequest
                     {
                         GroupId = group,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(key => key.Topic)
-                            .Select(topic => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic
-                            {
-                                TopicName = topic.Key,
-                                Partitions = [.. topic.Select(partition =>
-                                    new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition
-                                {
-                                    PartitionIndex = partition.Partition,
-                                    StartOffset = offsets[partition]
-                                })],
-                            }),
-                        ],
+                        Topics = [.. topics.Select(topic => ToAlterOffsetsTopic(topic, offsets))],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
                     {
-                        foreach (var (topic, partition) in response.Responses.SelectMany(
-                            topic => topic.Partitions.Select(partition => (topic, partition))))
+                        return;
+                    }
+
+                    foreach (var topic in response.Responses)
+                    {
+                        foreach (var result in topic.Partitions)
                         {
-                            request.Settle(
-                                new TopicPartition(topic.TopicName, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
+                            var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
+                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, true);
                         }
                     }
                 },
@@ -107,5 +88,54 @@ public static class ShareOffsetAdministration
                 },
                 cancellation,
                 changes: true).ConfigureAwait(false);
+    }
+
+    private static ErrorCode FindFirstError(DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
+    {
+        if (group.ErrorCode != ErrorCode.None)
+        {
+            return group.ErrorCode;
+        }
+
+        // A partition whose state cannot be read now must not look like one that the group has never read.
+        return group.Topics
+            .SelectMany(topic => topic.Partitions)
+            .Select(partition => partition.ErrorCode)
+            .FirstOrDefault(error => error != ErrorCode.None && !IsTopicMissingOrDenied(error));
+    }
+
+    private static bool IsTopicMissingOrDenied(ErrorCode error) =>
+        error is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed;
+
+    private static Dictionary<TopicPartition, CommittedOffset> ReadStartOffsets(
+        DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
+    {
+        var offsets = new Dictionary<TopicPartition, CommittedOffset>();
+        foreach (var topic in group.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                if (partition is { ErrorCode: ErrorCode.None, StartOffset: >= 0 })
+                {
+                    offsets.Add(
+                        new TopicPartition(topic.TopicName, partition.PartitionIndex),
+                        new CommittedOffset(partition.StartOffset, "", partition.LeaderEpoch));
+                }
+            }
+        }
+
+        return offsets;
+    }
+
+    private static AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic ToAlterOffsetsTopic(
+        IGrouping<string, TopicPartition> topic, IReadOnlyDictionary<TopicPartition, long> offsets)
+    {
+        var partitions = topic.Select(partition =>
+            new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition
+            {
+                PartitionIndex = partition.Partition,
+                StartOffset = offsets[partition],
+            });
+        return new() { TopicName = topic.Key, Partitions = [.. partitions] };
     }
 }
