@@ -24,14 +24,14 @@ public static class TokenAdministration
                     {
                         OwnerPrincipalType = null,
                         OwnerPrincipalName = null,
-                        MaxLifetimeMs = (long?)maxLifetime?.TotalMilliseconds ?? -1,
+                        MaxLifetimeMs = ToProtocolDuration(maxLifetime),
                         Renewers = [.. (renewers ?? []).Select(NameOf).Select(name => new CreateDelegationTokenRequest.CreatableRenewers
                         {
                             PrincipalType = name.Type,
                             PrincipalName = name.Name
                         })],
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, new DelegationToken(
+                    var token = new DelegationToken(
                         response.TokenId,
                         response.Hmac,
                         $"{response.PrincipalType}:{response.PrincipalName}",
@@ -39,7 +39,8 @@ public static class TokenAdministration
                         DateTimeOffset.FromUnixTimeMilliseconds(response.IssueTimestampMs),
                         DateTimeOffset.FromUnixTimeMilliseconds(response.ExpiryTimestampMs),
                         DateTimeOffset.FromUnixTimeMilliseconds(response.MaxTimestampMs),
-                        [.. renewers ?? []]));
+                        [.. renewers ?? []]);
+                    request.Settle("", response.ErrorCode, null, token);
                 },
                 cancellation,
                 changes: true);
@@ -58,9 +59,10 @@ public static class TokenAdministration
                     var response = await request.RequestAsync(new RenewDelegationTokenRequest
                     {
                         Hmac = hmac,
-                        RenewPeriodMs = (long?)period?.TotalMilliseconds ?? -1
+                        RenewPeriodMs = ToProtocolDuration(period)
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, response.ExpiryTimestampMs)));
+                    var expiry = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, response.ExpiryTimestampMs));
+                    request.Settle("", response.ErrorCode, null, expiry);
                 },
                 cancellation);
 
@@ -76,7 +78,7 @@ public static class TokenAdministration
                     var response = await request.RequestAsync(new ExpireDelegationTokenRequest
                     {
                         Hmac = hmac,
-                        ExpiryTimePeriodMs = (long?)after?.TotalMilliseconds ?? -1
+                        ExpiryTimePeriodMs = ToProtocolDuration(after)
                     }).ConfigureAwait(false);
                     request.Settle("", response.ErrorCode, null, true);
                 },
@@ -101,21 +103,23 @@ public static class TokenAdministration
                                 PrincipalName = name.Name
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null,
-                    [
-                        .. response.Tokens.Select(token => new DelegationToken(
-                            token.TokenId,
-                            token.Hmac,
-                            $"{token.PrincipalType}:{token.PrincipalName}",
-                            $"{token.TokenRequesterPrincipalType}:{token.TokenRequesterPrincipalName}",
-                            DateTimeOffset.FromUnixTimeMilliseconds(token.IssueTimestamp),
-                            DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryTimestamp),
-                            DateTimeOffset.FromUnixTimeMilliseconds(token.MaxTimestamp),
-                            [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")])),
-                    ]);
+                    request.Settle("", response.ErrorCode, null, [.. response.Tokens.Select(ToDelegationToken)]);
                 },
                 cancellation);
     }
+
+    /// <returns>Milliseconds, or -1 if no duration is given.</returns>
+    private static long ToProtocolDuration(TimeSpan? duration) => (long?)duration?.TotalMilliseconds ?? -1;
+
+    private static DelegationToken ToDelegationToken(DescribeDelegationTokenResponse.DescribedDelegationToken token) => new(
+        token.TokenId,
+        token.Hmac,
+        $"{token.PrincipalType}:{token.PrincipalName}",
+        $"{token.TokenRequesterPrincipalType}:{token.TokenRequesterPrincipalName}",
+        DateTimeOffset.FromUnixTimeMilliseconds(token.IssueTimestamp),
+        DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryTimestamp),
+        DateTimeOffset.FromUnixTimeMilliseconds(token.MaxTimestamp),
+        [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")]);
 
     private static (string Type, string Name) NameOf(string principal)
     {

@@ -18,17 +18,21 @@ public static class TopicAdministration
         /// <exception cref="ClientException">The topic exists already, or cannot be created.</exception>
         public async Task<CreatedTopic> CreateTopicAsync(
             string name, int? partitions = null, int? replicationFactor = null, IReadOnlyDictionary<string, string>? configs = null,
-            CancellationToken cancellation = default) =>
-            (await admin.CreateTopicsAsync(
-                [new NewTopic(name, partitions, replicationFactor) { Configs = configs }], cancellation: cancellation).ConfigureAwait(false))[name];
+            CancellationToken cancellation = default)
+        {
+            var topic = new NewTopic(name, partitions, replicationFactor) { Configs = configs };
+            var results = await admin.CreateTopicsAsync([topic], cancellation: cancellation).ConfigureAwait(false);
+            return results[name];
+        }
 
         /// <summary>Creates the topics that do not exist. The others stay as they are, and need no right to create them.</summary>
         /// <exception cref="ClientException">A missing topic cannot be created, or the cluster does not respond.</exception>
         public async Task EnsureTopicsAsync(IEnumerable<NewTopic> topics, CancellationToken cancellation = default)
         {
-            var existing = (await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false)).Select(topic => topic.Name);
-            var created = await admin.CreateTopicsAsync([.. topics.ExceptBy(existing, topic => topic.Name)], cancellation: cancellation)
-                .ConfigureAwait(false);
+            var existing = await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
+            var missing = topics.ExceptBy(existing.Select(topic => topic.Name), topic => topic.Name).ToList();
+            var created = await admin.CreateTopicsAsync(missing, cancellation: cancellation).ConfigureAwait(false);
+
             // Another client may have created a topic meanwhile.
             if (created.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.TopicAlreadyExists) is { } rejection)
             {
@@ -41,10 +45,10 @@ public static class TopicAdministration
         public async Task<Results<string, CreatedTopic>> CreateTopicsAsync(
             IEnumerable<NewTopic> topics, bool validateOnly = false, CancellationToken cancellation = default)
         {
-            var wanted = ByName(topics, topic => topic.Name);
+            var topicsByName = ByName(topics, topic => topic.Name);
             var results = await admin.Calls.ForEachAsync<string, CreatedTopic>(
                 "create the topic",
-                wanted.Keys,
+                topicsByName.Keys,
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
@@ -52,7 +56,7 @@ public static class TopicAdministration
                     {
                         TimeoutMs = request.TimeoutMs,
                         ValidateOnly = validateOnly,
-                        Topics = [.. request.Keys.Select(name => ToRequest(wanted[name]))],
+                        Topics = [.. request.Keys.Select(name => ToRequest(topicsByName[name]))],
                     }).ConfigureAwait(false);
                     foreach (var topic in response.Topics)
                     {
@@ -63,9 +67,9 @@ public static class TopicAdministration
                 },
                 cancellation,
                 changes: !validateOnly).ConfigureAwait(false);
-            foreach (var topic in validateOnly ? [] : results.Succeeded)
+            if (!validateOnly)
             {
-                admin.Calls.TopicChanged(topic);
+                NotifyTopicsChanged(admin, results.Succeeded);
             }
 
             return results;
@@ -118,21 +122,26 @@ public static class TopicAdministration
         /// <summary>Deletes topics with all their records. The result has an error for each that is unknown or refused.</summary>
         public async Task<Results<string>> DeleteTopicsAsync(IEnumerable<string> names, CancellationToken cancellation = default)
         {
-            string[] all = [.. names];
-            Array.ForEach(all, admin.Calls.OnTopicDeleting);
+            string[] topicNames = [.. names];
+            Array.ForEach(topicNames, admin.Calls.OnTopicDeleting);
             return await admin.Calls.ForEachAsync<string, bool>(
                 "delete the topic",
-                all,
+                topicNames,
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var supportsIds = request.VersionOf(ApiKey.DeleteTopics) >= DeletesByIds;
-                    var response = await request.RequestAsync(new DeleteTopicsRequest
+                    var deletion = new DeleteTopicsRequest { TimeoutMs = request.TimeoutMs, Topics = [], TopicNames = [] };
+                    if (request.VersionOf(ApiKey.DeleteTopics) >= DeletesByIds)
                     {
-                        TimeoutMs = request.TimeoutMs,
-                        Topics = supportsIds ? [.. request.Keys.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })] : [],
-                        TopicNames = supportsIds ? [] : [.. request.Keys],
-                    }).ConfigureAwait(false);
+                        deletion.Topics.AddRange(
+                            request.Keys.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name }));
+                    }
+                    else
+                    {
+                        deletion.TopicNames.AddRange(request.Keys);
+                    }
+
+                    var response = await request.RequestAsync(deletion).ConfigureAwait(false);
                     foreach (var topic in response.Responses)
                     {
                         request.Settle(topic.Name!, topic.ErrorCode, topic.ErrorMessage, true);
@@ -152,10 +161,12 @@ public static class TopicAdministration
                 {
                     var response = await request.RequestAsync(
                         new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }).ConfigureAwait(false);
-                    var topics = response.Topics.Where(topic => topic.Name is not null
-                        && (includeInternal || !topic.IsInternal)).OrderBy(topic => topic.Name, StringComparer.Ordinal);
-                    request.Settle(
-                        "", response.ErrorCode, null, [.. topics.Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal))]);
+                    var listings = response.Topics
+                        .Where(topic => topic.Name is not null)
+                        .Where(topic => includeInternal || !topic.IsInternal)
+                        .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+                        .Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal));
+                    request.Settle("", response.ErrorCode, null, [.. listings]);
                 },
                 cancellation);
 
@@ -173,9 +184,15 @@ public static class TopicAdministration
                 "describe the topic",
                 names,
                 admin.Calls.Routes.Any,
-                request => request.VersionOf(ApiKey.DescribeTopicPartitions) >= 0
-                    ? DescribeByPagesAsync(request, includeAuthorizedOperations)
-                    : DescribeByMetadataAsync(request, includeAuthorizedOperations),
+                request =>
+                {
+                    if (request.VersionOf(ApiKey.DescribeTopicPartitions) < 0)
+                    {
+                        return DescribeByMetadataAsync(request, includeAuthorizedOperations);
+                    }
+
+                    return DescribeByPagesAsync(request, includeAuthorizedOperations);
+                },
                 cancellation);
 
         /// <summary>Gives a topic more partitions. Keys may then belong to other partitions than before.</summary>
@@ -189,10 +206,10 @@ public static class TopicAdministration
         public async Task<Results<string>> CreatePartitionsAsync(
             IEnumerable<NewPartitions> partitions, bool validateOnly = false, CancellationToken cancellation = default)
         {
-            var wanted = ByName(partitions, topic => topic.Topic);
+            var requestsByTopic = ByName(partitions, topic => topic.Topic);
             var results = await admin.Calls.ForEachAsync<string, bool>(
                 "add partitions to the topic",
-                wanted.Keys,
+                requestsByTopic.Keys,
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
@@ -205,8 +222,8 @@ public static class TopicAdministration
                             .. request.Keys.Select(name => new CreatePartitionsRequest.CreatePartitionsTopic
                             {
                                 Name = name,
-                                Count = wanted[name].Total,
-                                Assignments = wanted[name].Replicas?.Select(
+                                Count = requestsByTopic[name].Total,
+                                Assignments = requestsByTopic[name].Replicas?.Select(
                                     brokers => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. brokers] }).ToList(),
                             }),
                         ],
@@ -218,12 +235,20 @@ public static class TopicAdministration
                 },
                 cancellation,
                 changes: !validateOnly).ConfigureAwait(false);
-            foreach (var topic in validateOnly ? [] : results.Succeeded)
+            if (!validateOnly)
             {
-                admin.Calls.TopicChanged(topic);
+                NotifyTopicsChanged(admin, results.Succeeded);
             }
 
             return results;
+        }
+    }
+
+    private static void NotifyTopicsChanged(AdminClient admin, IEnumerable<string> topics)
+    {
+        foreach (var topic in topics)
+        {
+            admin.Calls.TopicChanged(topic);
         }
     }
 
@@ -241,23 +266,36 @@ public static class TopicAdministration
         return byName;
     }
 
-    private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
+    private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic)
     {
-        Name = topic.Name,
-        // With a manual replica assignment, Kafka requires both numbers to be -1.
-        NumPartitions = topic.Replicas is null ? topic.Partitions ?? -1 : -1,
-        ReplicationFactor = topic.Replicas is null ? checked((short)(topic.ReplicationFactor ?? -1)) : (short)-1,
-        Assignments = [.. (topic.Replicas ?? []).Select((brokers, partition) => new CreateTopicsRequest.CreatableReplicaAssignment
+        const short unspecified = -1;
+        var creatable = new CreateTopicsRequest.CreatableTopic { Name = topic.Name, Assignments = [], Configs = [] };
+        if (topic.Replicas is null)
         {
-            PartitionIndex = partition,
-            BrokerIds = [.. brokers]
-        })],
-        Configs = [.. (topic.Configs ?? new Dictionary<string, string>()).Select(config => new CreateTopicsRequest.CreatableTopicConfig
+            creatable.NumPartitions = topic.Partitions ?? unspecified;
+            creatable.ReplicationFactor = checked((short)(topic.ReplicationFactor ?? unspecified));
+        }
+        else
         {
-            Name = config.Key,
-            Value = config.Value
-        })],
-    };
+            // With a manual replica assignment, Kafka requires both numbers to be -1.
+            creatable.NumPartitions = unspecified;
+            creatable.ReplicationFactor = unspecified;
+            foreach (var (partition, brokers) in topic.Replicas.Index())
+            {
+                creatable.Assignments.Add(new() { PartitionIndex = partition, BrokerIds = [.. brokers] });
+            }
+        }
+
+        if (topic.Configs is not null)
+        {
+            foreach (var (name, value) in topic.Configs)
+            {
+                creatable.Configs.Add(new() { Name = name, Value = value });
+            }
+        }
+
+        return creatable;
+    }
 
     /// <summary>Uses the paginated API of Kafka 3.8 and later, which also reports the eligible leader replicas.</summary>
     private static async Task DescribeByPagesAsync(AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
@@ -275,27 +313,34 @@ public static class TopicAdministration
                     .. request.Keys.Order(StringComparer.Ordinal).Select(name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })
                 ],
             }).ConfigureAwait(false);
-            cursor = response.NextCursor is { } next ? new() { TopicName = next.TopicName, PartitionIndex = next.PartitionIndex } : null;
+            cursor = null;
+            if (response.NextCursor is { } next)
+            {
+                cursor = new() { TopicName = next.TopicName, PartitionIndex = next.PartitionIndex };
+            }
+
             foreach (var topic in response.Topics)
             {
-                if (!partitions.TryGetValue(topic.Name!, out var known))
+                if (!partitions.TryGetValue(topic.Name!, out var topicPartitions))
                 {
-                    partitions[topic.Name!] = known = [];
+                    topicPartitions = [];
+                    partitions[topic.Name!] = topicPartitions;
                 }
 
-                known.AddRange(topic.Partitions.Select(partition => new PartitionDescription(
+                topicPartitions.AddRange(topic.Partitions.Select(partition => new PartitionDescription(
                     partition.PartitionIndex,
-                    partition.LeaderId < 0 ? null : partition.LeaderId,
+                    ToLeaderOrNull(partition.LeaderId),
                     partition.LeaderEpoch,
                     partition.ReplicaNodes,
                     partition.IsrNodes,
                     partition.OfflineReplicas,
                     partition.EligibleLeaderReplicas)));
-                if (cursor?.TopicName != topic.Name)
+                var continuesOnNextPage = cursor?.TopicName == topic.Name;
+                if (!continuesOnNextPage)
                 {
                     var operations = includeAuthorizedOperations ? AuthorizedOperations.Of(topic.TopicAuthorizedOperations) : null;
                     request.Settle(
-                        topic.Name!, topic.ErrorCode, null, new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, known, operations));
+                        topic.Name!, topic.ErrorCode, null, new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, topicPartitions, operations));
                 }
             }
         }
@@ -312,11 +357,21 @@ public static class TopicAdministration
         }).ConfigureAwait(false);
         foreach (var topic in response.Topics)
         {
-            var partitions = topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(partition => new PartitionDescription(
-                partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes,
-                partition.IsrNodes, partition.OfflineReplicas, null));
-            request.Settle(topic.Name!, topic.ErrorCode, null, new TopicDescription(
-                topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], AuthorizedOperations.Of(topic.TopicAuthorizedOperations)));
+            var partitions = topic.Partitions
+                .OrderBy(partition => partition.PartitionIndex)
+                .Select(partition => new PartitionDescription(
+                    partition.PartitionIndex,
+                    ToLeaderOrNull(partition.LeaderId),
+                    partition.LeaderEpoch,
+                    partition.ReplicaNodes,
+                    partition.IsrNodes,
+                    partition.OfflineReplicas,
+                    EligibleLeaders: null));
+            var operations = AuthorizedOperations.Of(topic.TopicAuthorizedOperations);
+            var description = new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], operations);
+            request.Settle(topic.Name!, topic.ErrorCode, null, description);
         }
     }
+
+    private static int? ToLeaderOrNull(int leaderId) => leaderId < 0 ? null : leaderId;
 }

@@ -42,10 +42,9 @@ public static class TransactionAdministration
                         StateFilters = [.. states ?? []],
                         DurationFilter = (long?)longerThan?.TotalMilliseconds ?? -1,
                     }).ConfigureAwait(false);
-                    request.Settle(
-                        request.Broker, response.ErrorCode, null,
-                        response.TransactionStates.ConvertAll(
-                            state => new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState)));
+                    var listings = response.TransactionStates.ConvertAll(
+                        state => new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState));
+                    request.Settle(request.Broker, response.ErrorCode, null, listings);
                 },
                 cancellation).ConfigureAwait(false);
             return [.. transactions.DistinctBy(transaction => transaction.TransactionalId)
@@ -65,14 +64,17 @@ public static class TransactionAdministration
                         new DescribeTransactionsRequest { TransactionalIds = [.. request.Keys] }).ConfigureAwait(false);
                     foreach (var state in response.TransactionStates)
                     {
-                        request.Settle(state.TransactionalId, state.ErrorCode, null, new TransactionDescription(
+                        var partitions = state.Topics.SelectMany(
+                            topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Topic, partition));
+                        var description = new TransactionDescription(
                             state.TransactionalId,
                             state.TransactionState,
                             state.ProducerId,
                             state.ProducerEpoch,
                             TimeSpan.FromMilliseconds(state.TransactionTimeoutMs),
                             TimeOf(state.TransactionStartTimeMs),
-                            [.. state.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))]));
+                            [.. partitions]);
+                        request.Settle(state.TransactionalId, state.ErrorCode, null, description);
                     }
                 },
                 cancellation);
@@ -98,17 +100,14 @@ public static class TransactionAdministration
                                 }),
                         ],
                     }).ConfigureAwait(false);
-                    foreach (var (topic, partition) in response.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                    foreach (var topic in response.Topics)
                     {
-                        var producers = partition.ActiveProducers.ConvertAll(producer => new ProducerState(
-                            producer.ProducerId,
-                            producer.ProducerEpoch,
-                            producer.LastSequence < 0 ? null : producer.LastSequence,
-                            TimeOf(producer.LastTimestamp),
-                            producer.CoordinatorEpoch < 0 ? null : producer.CoordinatorEpoch,
-                            producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset));
-                        request.Settle(
-                            new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, producers);
+                        foreach (var result in topic.Partitions)
+                        {
+                            var partition = new TopicPartition(topic.Name, result.PartitionIndex);
+                            var producers = result.ActiveProducers.ConvertAll(ToProducerState);
+                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, producers);
+                        }
                     }
                 },
                 cancellation);
@@ -118,8 +117,9 @@ public static class TransactionAdministration
         /// </summary>
         /// <param name="producer">As <see cref="DescribeProducersAsync"/> lists it, with an open transaction.</param>
         /// <exception cref="ClientException">The producer's state has changed meanwhile, or this client is not authorized.</exception>
-        public async Task AbortTransactionAsync(TopicPartition partition, ProducerState producer, CancellationToken cancellation = default) =>
-            (await admin.Calls.ForEachAsync<TopicPartition, bool>(
+        public async Task AbortTransactionAsync(TopicPartition partition, ProducerState producer, CancellationToken cancellation = default)
+        {
+            var results = await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "abort the transaction in",
                 [partition],
                 admin.Calls.Routes.Leader<TopicPartition>(key => key),
@@ -140,9 +140,12 @@ public static class TransactionAdministration
                             },
                         ],
                     }).ConfigureAwait(false);
-                    request.Settle(partition, response.Markers.Single().Topics.Single().Partitions.Single().ErrorCode, null, true);
+                    var result = response.Markers.Single().Topics.Single().Partitions.Single();
+                    request.Settle(partition, result.ErrorCode, null, true);
                 },
-                cancellation).ConfigureAwait(false)).ThrowIfFailed();
+                cancellation).ConfigureAwait(false);
+            results.ThrowIfFailed();
+        }
 
         /// <summary>
         /// Fences transactional producers, and aborts their open transactions. A producer that restarts with the same id works again.
@@ -160,6 +163,20 @@ public static class TransactionAdministration
                     request.Settle(id, response.ErrorCode, null, true);
                 })),
                 cancellation).ConfigureAwait(false);
+    }
+
+    private static ProducerState ToProducerState(DescribeProducersResponse.ProducerState producer)
+    {
+        int? lastSequence = producer.LastSequence < 0 ? null : producer.LastSequence;
+        int? coordinatorEpoch = producer.CoordinatorEpoch < 0 ? null : producer.CoordinatorEpoch;
+        long? transactionStart = producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset;
+        return new ProducerState(
+            producer.ProducerId,
+            producer.ProducerEpoch,
+            lastSequence,
+            TimeOf(producer.LastTimestamp),
+            coordinatorEpoch,
+            transactionStart);
     }
 
     private static DateTimeOffset? TimeOf(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);

@@ -6,11 +6,18 @@ internal sealed class Backoff(ClientOptions options)
     private const double Jitter = 0.2;
     private const int MaxDoublings = 20;
 
-    /// <param name="attempts">How often it has failed so far, 1 or more.</param>
+    /// <param name="attempts">The number of failed attempts so far, at least 1.</param>
     public TimeSpan After(int attempts)
     {
-        var wait = options.RetryBackoff * Math.Pow(2, Math.Min(attempts - 1, MaxDoublings));
-        return (wait < options.RetryBackoffMax ? wait : options.RetryBackoffMax) * (1 - Jitter + (2 * Jitter * Random.Shared.NextDouble()));
+        var doublings = Math.Min(attempts - 1, MaxDoublings);
+        var delay = options.RetryBackoff * Math.Pow(2, doublings);
+        if (delay > options.RetryBackoffMax)
+        {
+            delay = options.RetryBackoffMax;
+        }
+
+        var jitterFactor = 1 - Jitter + (2 * Jitter * Random.Shared.NextDouble());
+        return delay * jitterFactor;
     }
 
     public Task WaitAsync(int attempts, CancellationToken cancellation) => Task.Delay(After(attempts), options.Time, cancellation);

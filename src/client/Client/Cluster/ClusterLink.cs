@@ -77,10 +77,15 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// <summary>A topic with its partitions. The first use creates it, if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
     /// <param name="calledAt">When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.</param>
-    public ValueTask<TopicView> TopicAsync(string topic, CancellationToken cancellation, long? calledAt = null) =>
-        View.Topics.TryGetValue(topic, out var known)
-            ? new ValueTask<TopicView>(known)
-            : new ValueTask<TopicView>(FindTopicAsync(topic, isNewUse: true, calledAt, cancellation)!);
+    public ValueTask<TopicView> TopicAsync(string topic, CancellationToken cancellation, long? calledAt = null)
+    {
+        if (View.Topics.TryGetValue(topic, out var cached))
+        {
+            return new ValueTask<TopicView>(cached);
+        }
+
+        return new ValueTask<TopicView>(FindTopicAsync(topic, isNewUse: true, calledAt, cancellation)!);
+    }
 
     /// <summary>
     /// A topic with its partitions, or null if it was deleted. Never creates it again: fetching or committing must not restore a deleted topic.
@@ -88,10 +93,15 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// <exception cref="ClientException">
     /// There never was such a topic, or there is no broker, within <see cref="ClientOptions.CallTimeout"/>.
     /// </exception>
-    public ValueTask<TopicView?> TopicUnlessDeletedAsync(string topic, CancellationToken cancellation) =>
-        View.Topics.TryGetValue(topic, out var known)
-            ? new ValueTask<TopicView?>(known)
-            : new ValueTask<TopicView?>(FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation));
+    public ValueTask<TopicView?> TopicUnlessDeletedAsync(string topic, CancellationToken cancellation)
+    {
+        if (View.Topics.TryGetValue(topic, out var cached))
+        {
+            return new ValueTask<TopicView?>(cached);
+        }
+
+        return new ValueTask<TopicView?>(FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation));
+    }
 
     /// <summary>A topic with its partitions. Never creates it.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker within <see cref="ClientOptions.CallTimeout"/>.</exception>
@@ -155,14 +165,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
 
         // Do not wait for connections that are still opening: to an unreachable machine, that takes until RequestTimeout.
-        var isThere = connections.ToLookup(connection => connection.IsCompleted);
-        _ = CloseAsync(isThere[false]);
-        await CloseAsync(isThere[true]).ConfigureAwait(false);
+        var connectionsByCompletion = connections.ToLookup(connection => connection.IsCompleted);
+        _ = CloseAsync(connectionsByCompletion[false]);
+        await CloseAsync(connectionsByCompletion[true]).ConfigureAwait(false);
     }
 
     /// <summary>Refreshes the metadata of the topics in use. Concurrent calls share one request.</summary>
     /// <exception cref="ClientException">No broker responds.</exception>
-    public Task RefreshAsync(CancellationToken cancellation) => RefreshAsync(isWhole: true, cancellation);
+    public Task RefreshAsync(CancellationToken cancellation) => RefreshAsync(isFullRefresh: true, cancellation);
 
     /// <summary>Asks one broker, once.</summary>
     /// <exception cref="IOException">It cannot be reached, or the connection is lost.</exception>
@@ -201,8 +211,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     public async Task<Answer<T>> QueryAnyAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where T : IResponseMessage
     {
-        Exception? last = null;
-        var isRejected = true;
+        Exception? lastError = null;
+        var allRefusedLogin = true;
         foreach (var broker in CandidateBrokers().Concat(bootstrap))
         {
             try
@@ -211,33 +221,42 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             }
             catch (Exception e) when (Errors.IsLostConnection(e))
             {
-                last = e;
-                isRejected &= e is LoginRefusedException;
+                lastError = e;
+                allRefusedLogin &= e is LoginRefusedException;
             }
         }
 
-        if (isRejected && last is LoginRefusedException rejected)
+        if (allRefusedLogin && lastError is LoginRefusedException rejected)
         {
             // Report an error that is not retried: a retry would fail too, and may lock the user out.
             throw new ClientException(ErrorCode.SaslAuthenticationFailed, rejected.Message, rejected);
         }
 
         var addresses = string.Join(", ", bootstrap.Select(broker => $"{broker.Host}:{broker.Port}"));
-        var reason = last?.Message.Replace($"{addresses} cannot be reached: ", "", StringComparison.Ordinal);
-        throw new ClientException(ErrorCode.NetworkException, $"No broker responds at {addresses}: {reason}", last);
+        var reason = lastError?.Message.Replace($"{addresses} cannot be reached: ", "", StringComparison.Ordinal);
+        throw new ClientException(ErrorCode.NetworkException, $"No broker responds at {addresses}: {reason}", lastError);
     }
 
     /// <summary>The connection to a broker for one use. Opens a new one if there is no working connection.</summary>
     public Task<IBrokerConnection> ConnectAsync(int broker, ConnectionUse use, CancellationToken cancellation, int lane = 0)
     {
-        Task<IBrokerConnection> connection;
-        (use, lane) = transport.RespondsInOrder ? (use, lane) : (ConnectionUse.Calls, 0);
+        if (!transport.RespondsInOrder)
+        {
+            // No request blocks another, so one connection serves all uses.
+            use = ConnectionUse.Calls;
+            lane = 0;
+        }
+
+        var key = (broker, use, lane);
+        Task<IBrokerConnection>? connection;
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, typeof(MilenaClient));
-            var isGood = _connections.TryGetValue((broker, use, lane), out var known)
-                && !(known.IsCompleted && (!known.IsCompletedSuccessfully || known.Result.IsClosed));
-            connection = isGood ? known! : _connections[(broker, use, lane)] = OpenAsync(broker);
+            if (!_connections.TryGetValue(key, out connection) || !IsOpenOrOpening(connection))
+            {
+                connection = OpenAsync(broker);
+                _connections[key] = connection;
+            }
         }
 
         return connection.WaitAsync(cancellation);
@@ -258,7 +277,20 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
 
         await CloseAsync(connections).ConfigureAwait(false);
-        await (OwnsTransport ? transport.DisposeAsync() : ValueTask.CompletedTask).ConfigureAwait(false);
+        if (OwnsTransport)
+        {
+            await transport.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static bool IsOpenOrOpening(Task<IBrokerConnection> connection)
+    {
+        if (!connection.IsCompleted)
+        {
+            return true;
+        }
+
+        return connection.IsCompletedSuccessfully && !connection.Result.IsClosed;
     }
 
     private static async Task CloseAsync(IEnumerable<Task<IBrokerConnection>> connections)
@@ -267,7 +299,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         {
             try
             {
-                await (await connection.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+                var established = await connection.ConfigureAwait(false);
+                await established.DisposeAsync().ConfigureAwait(false);
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException)
             {
@@ -308,15 +341,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
                     _topics[topic] = mayCreate;
                 }
 
-                await RefreshAsync(isWhole: false, cancellation).ConfigureAwait(false);
+                await RefreshAsync(isFullRefresh: false, cancellation).ConfigureAwait(false);
                 if (View.Topics.TryGetValue(topic, out var found))
                 {
                     return found;
                 }
 
                 var code = View.Problems.GetValueOrDefault(topic, ErrorCode.UnknownTopicOrPartition);
-                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && _topics.TryGetValue(topic, out var isCreated) && !isCreated
-                    && Options.Time.GetElapsedTime(start) >= DeletedAfter)
+                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && IsConsideredDeleted(topic, start))
                 {
                     return null;
                 }
@@ -338,21 +370,27 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
     }
 
-    /// <param name="isWhole">
+    private bool IsConsideredDeleted(string topic, long missingSince) =>
+        _topics.TryGetValue(topic, out var mayAutoCreate)
+        && !mayAutoCreate
+        && Options.Time.GetElapsedTime(missingSince) >= DeletedAfter;
+
+    /// <param name="isFullRefresh">
     /// False requests only the topics that are not known yet. Otherwise an application with thousands of topics would fetch them
     /// all for each new topic.
     /// </param>
-    private Task RefreshAsync(bool isWhole, CancellationToken cancellation)
+    private Task RefreshAsync(bool isFullRefresh, CancellationToken cancellation)
     {
         Task refreshing;
-        isWhole |= View.Brokers.Count == 0;
+        isFullRefresh |= View.Brokers.Count == 0;
         lock (_lock)
         {
             var underWay = _refreshing is { IsCompleted: false } ? _refreshing : Task.CompletedTask;
-            if (underWay.IsCompleted || (isWhole && !_isRefreshingWhole))
+            var needsWiderRefresh = isFullRefresh && !_isRefreshingWhole;
+            if (underWay.IsCompleted || needsWiderRefresh)
             {
-                _refreshing = FetchMetadataAsync(underWay, isWhole);
-                _isRefreshingWhole = isWhole;
+                _refreshing = FetchMetadataAsync(underWay, isFullRefresh);
+                _isRefreshingWhole = isFullRefresh;
             }
 
             refreshing = _refreshing!;
@@ -361,14 +399,16 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         return refreshing.WaitAsync(cancellation);
     }
 
-    /// <param name="before">The previous refresh. It must finish first, because each refresh builds on the current view.</param>
-    private async Task FetchMetadataAsync(Task before, bool isWhole)
+    /// <param name="previousRefresh">The previous refresh. It must finish first, because each refresh builds on the current view.</param>
+    private async Task FetchMetadataAsync(Task previousRefresh, bool isFullRefresh)
     {
-        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var view = await ViewAsync([.. _topics.Where(topic => isWhole || !View.Topics.ContainsKey(topic.Key))]).ConfigureAwait(false);
+        await previousRefresh.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var topics = _topics.Where(topic => isFullRefresh || !View.Topics.ContainsKey(topic.Key));
+        var view = await ViewAsync([.. topics]).ConfigureAwait(false);
         foreach (var topic in view.Topics.Keys)
         {
-            _topics.TryUpdate(topic, false, true);
+            // The topic exists now. If it is deleted, later refreshes must not create it again.
+            _topics.TryUpdate(topic, newValue: false, comparisonValue: true);
         }
 
         foreach (var (topic, problem) in view.Problems)
@@ -380,10 +420,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
 
         view = view.KeepingNewer(View);
-        Volatile.Write(ref _view, isWhole ? view : View.With(view));
-        if (isWhole)
+        if (isFullRefresh)
         {
+            Volatile.Write(ref _view, view);
             Volatile.Write(ref _refreshedAt, Options.Time.GetTimestamp());
+        }
+        else
+        {
+            Volatile.Write(ref _view, View.With(view));
         }
     }
 
@@ -393,15 +437,22 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     private async Task<ClusterView> ViewAsync(KeyValuePair<string, bool>[] topics)
     {
         ClusterView? view = null;
-        foreach (var batch in topics.ToLookup(topic => topic.Value && Options.AllowTopicCreation, topic => topic.Key).OrderBy(batch => batch.Key))
+        var namesByAutoCreate = topics.ToLookup(topic => topic.Value && Options.AllowTopicCreation, topic => topic.Key);
+        foreach (var names in namesByAutoCreate.OrderBy(names => names.Key))
         {
-            var later = await RequestAsync(batch, batch.Key).ConfigureAwait(false);
-            view = view?.With(later) ?? later;
+            var partialView = await RequestMetadataAsync(names, mayCreate: names.Key).ConfigureAwait(false);
+            view = view?.With(partialView) ?? partialView;
         }
 
-        return view ?? await RequestAsync([], false).ConfigureAwait(false);
+        if (view is not null)
+        {
+            return view;
+        }
 
-        async Task<ClusterView> RequestAsync(IEnumerable<string> names, bool mayCreate)
+        // Without topics, the response still lists the brokers.
+        return await RequestMetadataAsync([], mayCreate: false).ConfigureAwait(false);
+
+        async Task<ClusterView> RequestMetadataAsync(IEnumerable<string> names, bool mayCreate)
         {
             var request = new MetadataRequest
             {

@@ -10,11 +10,20 @@ internal readonly record struct PartitionView(int Index, int Leader, int LeaderE
 
 internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partitions)
 {
-    public TopicView KeepingNewer(TopicView earlier) => this with
+    public TopicView KeepingNewer(TopicView earlier)
     {
-        Partitions = [.. Partitions.Select(
-            partition => earlier.Find(partition.Index) is { } before && before.LeaderEpoch > partition.LeaderEpoch ? before : partition)],
-    };
+        return this with { Partitions = [.. Partitions.Select(PickHigherEpoch)] };
+
+        PartitionView PickHigherEpoch(PartitionView partition)
+        {
+            if (earlier.Find(partition.Index) is { } previous && previous.LeaderEpoch > partition.LeaderEpoch)
+            {
+                return previous;
+            }
+
+            return partition;
+        }
+    }
 
     /// <summary>Null if the topic has no such partition.</summary>
     public PartitionView? Find(int partition) => partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
@@ -31,30 +40,46 @@ internal sealed record ClusterView(
     public static ClusterView Empty { get; } =
         new(FrozenDictionary<int, BrokerView>.Empty, FrozenDictionary<string, TopicView>.Empty, FrozenDictionary<string, ErrorCode>.Empty, -1);
 
-    public static ClusterView Of(MetadataResponse response) => new(
-        response.Brokers.ToFrozenDictionary(broker => broker.NodeId, broker => new BrokerView(broker.NodeId, broker.Host, broker.Port, broker.Rack)),
-        response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, TopicOf),
-        response.Topics.Where(topic => topic.ErrorCode != ErrorCode.None
-            && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, topic => topic.ErrorCode),
-        response.ControllerId);
+    public static ClusterView Of(MetadataResponse response)
+    {
+        var brokers = response.Brokers.ToFrozenDictionary(
+            broker => broker.NodeId, broker => new BrokerView(broker.NodeId, broker.Host, broker.Port, broker.Rack));
+        var topics = response.Topics
+            .Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null)
+            .ToFrozenDictionary(topic => topic.Name!, TopicOf);
+        var errors = response.Topics
+            .Where(topic => topic.ErrorCode != ErrorCode.None && topic.Name is not null)
+            .ToFrozenDictionary(topic => topic.Name!, topic => topic.ErrorCode);
+        return new ClusterView(brokers, topics, errors, response.ControllerId);
+    }
 
     /// <summary>
     /// This view, but keeping partitions that have a higher leader epoch in the earlier view, because the responding broker may be behind.
     /// </summary>
-    public ClusterView KeepingNewer(ClusterView earlier) => this with
+    public ClusterView KeepingNewer(ClusterView earlier)
     {
-        Topics = Topics.Values.ToFrozenDictionary(topic => topic.Name,
-            topic => earlier.Topics.TryGetValue(topic.Name, out var before) && before.Id == topic.Id ? topic.KeepingNewer(before) : topic),
-    };
+        return this with { Topics = Topics.Values.ToFrozenDictionary(topic => topic.Name, MergeTopic) };
+
+        TopicView MergeTopic(TopicView topic)
+        {
+            // A recreated topic has another id, and its epochs start over.
+            if (earlier.Topics.TryGetValue(topic.Name, out var previous) && previous.Id == topic.Id)
+            {
+                return topic.KeepingNewer(previous);
+            }
+
+            return topic;
+        }
+    }
 
     /// <summary>This view, updated with a later view that covers only some topics.</summary>
     public ClusterView With(ClusterView later) => later with
     {
-        Topics = Topics.Where(topic => !later.Problems.ContainsKey(topic.Key)
-            && !later.Topics.ContainsKey(topic.Key)).Concat(later.Topics).ToFrozenDictionary(),
-        Problems = Problems.Where(topic => !later.Topics.ContainsKey(topic.Key)
-            && !later.Problems.ContainsKey(topic.Key)).Concat(later.Problems).ToFrozenDictionary(),
+        Topics = Topics.Where(topic => !later.CoversTopic(topic.Key)).Concat(later.Topics).ToFrozenDictionary(),
+        Problems = Problems.Where(topic => !later.CoversTopic(topic.Key)).Concat(later.Problems).ToFrozenDictionary(),
     };
+
+    private bool CoversTopic(string topic) => Topics.ContainsKey(topic) || Problems.ContainsKey(topic);
 
     private static TopicView TopicOf(MetadataResponse.MetadataResponseTopic topic) => new(
         topic.Name!,

@@ -25,7 +25,8 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
         {
             lock (_lock)
             {
-                IEnumerable<int> brokers = view().Brokers is { Count: > 0 } known ? known.Keys : [Bootstrap];
+                var knownBrokers = view().Brokers;
+                IEnumerable<int> brokers = knownBrokers.Count > 0 ? knownBrokers.Keys : [Bootstrap];
                 var messages = brokers.Select(broker => _away.GetValueOrDefault(broker).Message).ToList();
                 return messages.Contains(null) ? null : string.Join(" ", messages);
             }
@@ -35,7 +36,7 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
     /// <summary>Follows an attempt to connect. Never throws: the caller that waits for the connection gets its error.</summary>
     public async Task WatchAsync(BrokerView broker, Task connecting, CancellationToken closing)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         await connecting.WaitAsync(Timeout, time, closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (closing.IsCancellationRequested)
         {
@@ -44,7 +45,7 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
 
         if (!connecting.IsCompleted)
         {
-            MarkUnreachable(broker, began, "no response yet", isOverdue: true);
+            MarkUnreachable(broker, startedAt, "no response yet", isOverdue: true);
             await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -54,27 +55,31 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
         }
         else if (connecting.Exception?.InnerException is { } error and not LoginRefusedException)
         {
-            MarkUnreachable(broker, began, error.Message, isOverdue: false);
+            MarkUnreachable(broker, startedAt, error.Message, isOverdue: false);
         }
     }
 
-    private void MarkUnreachable(BrokerView broker, long began, string reason, bool isOverdue)
+    private void MarkUnreachable(BrokerView broker, long startedAt, string reason, bool isOverdue)
     {
         lock (_lock)
         {
-            if (broker.Id < 0 && view().Brokers.Count > 0)
+            var isBootstrapAddress = broker.Id < 0;
+            if (isBootstrapAddress && view().Brokers.Count > 0)
             {
                 return;
             }
 
             var id = Math.Max(broker.Id, Bootstrap);
-            var outage = _away.GetValueOrDefault(id, (Since: began, Message: null));
-            if (outage.Message is null && (isOverdue || time.GetElapsedTime(outage.Since) >= Timeout))
+            var outage = _away.GetValueOrDefault(id, (Since: startedAt, Message: null));
+            var isWarningDue = isOverdue || time.GetElapsedTime(outage.Since) >= Timeout;
+            if (outage.Message is null && isWarningDue)
             {
-                var what = id == Bootstrap
-                    ? $"No broker responds at {string.Join(", ", bootstrap.Select(AddressOf))}"
-                    : $"Broker {id} does not respond at {AddressOf(broker)}";
-                outage.Message = $"{what}: {reason.TrimEnd('.')}.";
+                var summary = id switch
+                {
+                    Bootstrap => $"No broker responds at {string.Join(", ", bootstrap.Select(AddressOf))}",
+                    _ => $"Broker {id} does not respond at {AddressOf(broker)}",
+                };
+                outage.Message = $"{summary}: {reason.TrimEnd('.')}.";
                 Away(logger, outage.Message);
             }
 

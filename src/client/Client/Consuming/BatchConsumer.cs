@@ -38,11 +38,12 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
                 await _core.StepAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
             }
 
-            while ((_current ??= _core.Fetcher.Take(tellsFailures: true)) is { } current)
+            while (GetOrTakeFetch() is { } current)
             {
                 if (!current.Position.IsDropped && current.TryReadBatch(out var header, out var records))
                 {
-                    (current.Position.ReturnedOffset, current.Position.ReturnedEpoch) = (header.NextOffset, current.LeaderEpoch);
+                    current.Position.ReturnedOffset = header.NextOffset;
+                    current.Position.ReturnedEpoch = current.LeaderEpoch;
                     current.Position.Processed();
                     return (header, records);
                 }
@@ -63,6 +64,12 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
     {
         Unassign();
         return _core.DisposeAsync();
+    }
+
+    private FetchedRecords? GetOrTakeFetch()
+    {
+        _current ??= _core.Fetcher.Take(tellsFailures: true);
+        return _current;
     }
 
     private void Unassign()

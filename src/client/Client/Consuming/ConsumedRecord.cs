@@ -8,7 +8,8 @@ public sealed record ConsumedRecord<TKey, TValue>(
     string Topic, int Partition, long Offset, DateTimeOffset Timestamp, TKey? Key, TValue? Value,
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
-    // Null where the key or value itself tells, so that a record that was read equals one that is made of the same parts.
+    // These override the null checks of Key and Value, and are set only where they differ from them. So a consumed
+    // record equals one that is constructed from the same parts.
     private readonly bool? _hasKey;
     private readonly bool? _hasValue;
 
@@ -38,14 +39,14 @@ public sealed record ConsumedRecord<TKey, TValue>(
     public bool HasKey
     {
         get => _hasKey ?? Key is not null;
-        init => _hasKey = value == (Key is not null) ? null : value;
+        init => _hasKey = GetOverride(value, implied: Key is not null);
     }
 
     /// <summary>False for a tombstone, also where the type has no null. Unless it is set, whether the value is not null.</summary>
     public bool HasValue
     {
         get => _hasValue ?? Value is not null;
-        init => _hasValue = value == (Value is not null) ? null : value;
+        init => _hasValue = GetOverride(value, implied: Value is not null);
     }
 
     /// <summary>The topic and the partition as one value.</summary>
@@ -56,6 +57,8 @@ public sealed record ConsumedRecord<TKey, TValue>(
 
     /// <summary>How often a share group has delivered it, this time included; 0 outside of share groups.</summary>
     public int DeliveryCount { get; init; }
+
+    private static bool? GetOverride(bool value, bool implied) => value == implied ? null : value;
 }
 
 internal static class RecordHeaders

@@ -124,10 +124,15 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _core.Polls.Reads++;
         _preparing = null;
         MarkProcessed();
-        // Most records are ready, and cost no more than this.
-        return !cancellation.IsCancellationRequested && !_core.NeedsStep && !_core.IsClosing && TryNext(out var record)
-            ? new ValueTask<ConsumedRecord<TKey, TValue>>(record)
-            : WaitForNextAsync(mayEndEmpty: false, cancellation);
+
+        // Fast path: most calls find a record that is already fetched.
+        var canReadNow = !cancellation.IsCancellationRequested && !_core.NeedsStep && !_core.IsClosing;
+        if (canReadNow && TryNext(out var record))
+        {
+            return new ValueTask<ConsumedRecord<TKey, TValue>>(record);
+        }
+
+        return WaitForNextAsync(mayEndEmpty: false, cancellation);
     }
 
     /// <summary>
@@ -167,8 +172,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             visit(record, FetchedRecordReader<TKey, TValue>.TimestampMsOf(header, record));
             return true;
         };
-        while (current.Position is { IsDropped: false, IsPaused: false } && TryRead(current, read, out _))
+        while (current.Position is { IsDropped: false, IsPaused: false })
         {
+            if (!TryRead(current, read, out _))
+            {
+                return;
+            }
         }
     }
 
@@ -177,7 +186,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         MarkProcessed();
         _core.ThrowIfDisposed();
-        await (_core.NeedsStep ? _core.StepAsync(cancellation) : _core.WaitAsync(cancellation)).ConfigureAwait(false);
+        if (_core.NeedsStep)
+        {
+            await _core.StepAsync(cancellation).ConfigureAwait(false);
+        }
+        else
+        {
+            await _core.WaitAsync(cancellation).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Ends the current or the next wait of <see cref="IdleAsync"/>.</summary>
@@ -186,7 +202,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     private List<ConsumedRecord<TKey, TValue>> BatchFrom(ConsumedRecord<TKey, TValue> first)
     {
         List<ConsumedRecord<TKey, TValue>> batch = [first];
-        var spareBytes = (_core.Fetcher.Memory?.MaxBatchBytes ?? long.MaxValue) - (_current?.LastRecordBytes ?? 0);
+        var maxBytes = _core.Fetcher.Memory?.MaxBatchBytes ?? long.MaxValue;
+        var spareBytes = maxBytes - (_current?.LastRecordBytes ?? 0);
         try
         {
             // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which count as
@@ -228,14 +245,31 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public Task CommitAsync(CancellationToken cancellation = default) => _core.Commits.CommitAsync(ReadOffsets(), cancellation);
 
     /// <summary>The positions after all records that were read, if they are not committed yet.</summary>
-    internal Dictionary<TopicPartition, CommittedOffset> ReadOffsets() =>
-        // While closing, use the processed offset: the processing of the last record may have failed, so it must be read again.
-        _core.Fetcher.Positions
-            .Select(position => (position.Partition, Position: position, Offset: _core.IsClosing
-                ? _core.Commits.Committable(position.Partition, position.ProcessedOffset, position.ProcessedEpoch)
-                : _core.Commits.Committable(position.Partition, position.ReturnedOffset, position.ReturnedEpoch)))
-            .Where(entry => entry.Offset.Offset >= 0 && entry.Offset.Offset != entry.Position.CommittedOffset)
-            .ToDictionary(entry => entry.Partition, entry => entry.Offset);
+    internal Dictionary<TopicPartition, CommittedOffset> ReadOffsets()
+    {
+        var offsets = new Dictionary<TopicPartition, CommittedOffset>();
+        foreach (var position in _core.Fetcher.Positions)
+        {
+            var commit = GetOffsetToCommit(position);
+            if (commit.Offset >= 0 && commit.Offset != position.CommittedOffset)
+            {
+                offsets.Add(position.Partition, commit);
+            }
+        }
+
+        return offsets;
+    }
+
+    private CommittedOffset GetOffsetToCommit(PartitionPosition position)
+    {
+        if (_core.IsClosing)
+        {
+            // The processing of the last record may have failed, so it must be read again.
+            return _core.Commits.Committable(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
+        }
+
+        return _core.Commits.Committable(position.Partition, position.ReturnedOffset, position.ReturnedEpoch);
+    }
 
     /// <summary>Adds the positions after all records that were read to a transaction.</summary>
     /// <param name="begun">When the transaction began, from <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/>.</param>
@@ -243,12 +277,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         if (_core.Commits.RevokedSince(begun) is { } lost)
         {
-            var taken = new CommitFailedException(
+            var error = new CommitFailedException(
                 ErrorCode.IllegalGeneration,
                 $"{lost} was given to another member of the group within the transaction, which may hold what was made from its records. "
                     + "It can only be aborted.");
-            id.Fail(taken);
-            throw taken;
+            id.Fail(error);
+            throw error;
         }
 
         var positions = _core.Fetcher.Positions;
@@ -260,8 +294,15 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     internal Task AddToTransactionAsync(
-        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation) =>
-        offsets.Count == 0 ? Task.CompletedTask : _core.Commits.AddToTransactionAsync(id, transaction, offsets, cancellation);
+        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    {
+        if (offsets.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        return _core.Commits.AddToTransactionAsync(id, transaction, offsets, cancellation);
+    }
 
     /// <summary>Commits the position after one record.</summary>
     /// <exception cref="CommitFailedException">The group has given the partition to another member meanwhile.</exception>
@@ -348,8 +389,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public async Task<IReadOnlyDictionary<TopicPartition, TimedOffset>> OffsetsForTimesAsync(
         IReadOnlyDictionary<TopicPartition, DateTimeOffset> times, CancellationToken cancellation = default)
     {
-        var wanted = times.ToDictionary(time => time.Key, time => Math.Max(0, time.Value.ToUnixTimeMilliseconds()));
-        var found = await OffsetQuery.QueryAllAsync(_cluster, wanted, _options.ReadCommitted, cancellation).ConfigureAwait(false);
+        var timestamps = times.ToDictionary(time => time.Key, time => Math.Max(0, time.Value.ToUnixTimeMilliseconds()));
+        var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, _options.ReadCommitted, cancellation).ConfigureAwait(false);
         return found.Where(pair => pair.Value.Offset >= 0)
             .ToDictionary(pair => pair.Key,
                 pair => new TimedOffset(pair.Value.Offset, FetchedRecordReader<TKey, TValue>.TimeOf(pair.Value.Timestamp)));
@@ -395,7 +436,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
             if (_preparing is null)
             {
-                if (mayEndEmpty && (hasWaited || _delivered.Count > 0))
+                var mayHaveAdvanced = hasWaited || _delivered.Count > 0;
+                if (mayEndEmpty && mayHaveAdvanced)
                 {
                     return null!;
                 }
@@ -408,25 +450,21 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <returns>False when none is ready, or the next one waits for <see cref="_preparing"/>.</returns>
     private bool TryNext(out ConsumedRecord<TKey, TValue> record, bool isFirst = true)
     {
-        if (_unreadable is { } unreadable)
+        if (_unreadable is { } deferred)
         {
             _unreadable = null;
-            if (unreadable.Position is { IsDropped: false } position)
+            if (deferred.Position is { IsDropped: false } position)
             {
-                if (unreadable.Error.Code != ErrorCode.CorruptMessage)
+                if (deferred.Error.Code != ErrorCode.CorruptMessage)
                 {
-                    // Move past the unreadable record and set HasGiven again: since the batch was returned, a transaction may have taken the
-                    // position before this record.
-                    position.ReturnedOffset = unreadable.Error.NextOffset;
-                    position.HasGiven = true;
-                    _delivered.Add(position);
+                    SkipUnreadableRecord(position, deferred.Error.NextOffset);
                 }
 
-                throw unreadable.Error;
+                throw deferred.Error;
             }
         }
 
-        while ((_current ??= _core.Fetcher.Take(tellsFailures: isFirst)) is { } current)
+        while (GetOrTakeFetch(throwPartitionErrors: isFirst) is { } current)
         {
             var position = current.Position;
             if (position.IsDropped)
@@ -452,6 +490,21 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         return false;
     }
 
+    private void SkipUnreadableRecord(PartitionPosition position, long nextOffset)
+    {
+        position.ReturnedOffset = nextOffset;
+
+        // Set again: since the batch was returned, a transaction may have taken the position before this record.
+        position.HasGiven = true;
+        _delivered.Add(position);
+    }
+
+    private FetchedRecords? GetOrTakeFetch(bool throwPartitionErrors)
+    {
+        _current ??= _core.Fetcher.Take(throwPartitionErrors);
+        return _current;
+    }
+
     private bool TryRead<T>(FetchedRecords current, RecordFunc<T> read, out T record)
     {
         var position = current.Position;
@@ -470,8 +523,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         {
             // Fetch the batch again, because it may have been damaged in transit.
             Leave(current);
-            _core.Fetcher.Replace(
-                position, PartitionPosition.InPlaceOf(position, new CommittedOffset(current.NextOffset, LeaderEpoch: position.ReturnedEpoch)));
+            var refetchFrom = new CommittedOffset(current.NextOffset, LeaderEpoch: position.ReturnedEpoch);
+            _core.Fetcher.Replace(position, PartitionPosition.InPlaceOf(position, refetchFrom));
             throw;
         }
         catch (UnreadableRecordException)
@@ -513,15 +566,22 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     private PartitionPosition Find(TopicPartition partition) =>
         _core.Fetcher.Find(partition) ?? throw new InvalidOperationException($"This consumer does not read {partition} now.");
 
-    private void Move(IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> to)
+    private void Move(IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
-        var moved = partitions.ToList();
-        if (moved.Count == 0 && _core.Rebalancer.TryBeginAt(to))
+        IReadOnlyCollection<TopicPartition> targets = partitions.ToList();
+        if (targets.Count == 0)
         {
-            return;
+            if (_core.Rebalancer.TryBeginAt(createPosition))
+            {
+                return;
+            }
+
+            targets = Assignment;
         }
 
-        _core.Fetcher.Set([.. (moved.Count == 0 ? Assignment : moved).Select(partition => to(Find(partition).Partition))]);
+        // Throws for a partition that is not assigned, before any position changes.
+        var positions = targets.Select(partition => createPosition(Find(partition).Partition)).ToList();
+        _core.Fetcher.Set(positions);
     }
 
     private void SetPaused(IEnumerable<TopicPartition> partitions, bool isPaused)
@@ -539,8 +599,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     internal async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
         IEnumerable<TopicPartition> partitions, long timestamp, bool readCommitted, CancellationToken cancellation)
     {
-        var found = await OffsetQuery.QueryAllAsync(_cluster, partitions.Distinct().ToDictionary(partition => partition, _ => timestamp),
-            readCommitted, cancellation).ConfigureAwait(false);
+        var timestamps = partitions.Distinct().ToDictionary(partition => partition, _ => timestamp);
+        var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, readCommitted, cancellation).ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 }

@@ -20,8 +20,9 @@ internal sealed partial class ConsumerCommits(
     /// <summary>What to commit for a partition that was read up to an offset.</summary>
     public CommittedOffset Committable(TopicPartition partition, long offset, int leaderEpoch)
     {
-        var read = new CommittedOffset(offset, LeaderEpoch: leaderEpoch);
-        return (options.Work?.Limit(partition, read) ?? read) with { Metadata = replay?.Note ?? "" };
+        var readOffset = new CommittedOffset(offset, LeaderEpoch: leaderEpoch);
+        var committable = options.Work?.Limit(partition, readOffset) ?? readOffset;
+        return committable with { Metadata = replay?.Note ?? "" };
     }
 
     public async Task<Dictionary<TopicPartition, CommittedOffset>> CommittedAsync(
@@ -45,7 +46,7 @@ internal sealed partial class ConsumerCommits(
             return;
         }
 
-        var readFrom = TopicIdsOf(offsets.Keys);
+        var topicIds = TopicIdsOf(offsets.Keys);
         await _committing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -55,14 +56,14 @@ internal sealed partial class ConsumerCommits(
             Dictionary<TopicPartition, CommittedOffset> committed;
             try
             {
-                committed = await committer.CommitAsync(offsets, readFrom, mayRetry, cancellation).ConfigureAwait(false);
+                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation).ConfigureAwait(false);
             }
-            catch (CommitFailedException) when (mayRetry && (wasJoining || membership.IsJoining || membership.Metadata!.Generation != generation))
+            catch (CommitFailedException) when (mayRetry && HasOverlappedRebalance(wasJoining, generation))
             {
                 // The generation changed during the request. After the join, this member may commit the partitions that it still owns.
                 await membership.AwaitJoinAsync(cancellation).ConfigureAwait(false);
                 ThrowIfNotOwned(offsets.Keys);
-                committed = await committer.CommitAsync(offsets, readFrom, mayRetry, cancellation).ConfigureAwait(false);
+                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation).ConfigureAwait(false);
             }
 
             foreach (var (partition, offset) in committed)
@@ -75,6 +76,9 @@ internal sealed partial class ConsumerCommits(
             _committing.Release();
         }
     }
+
+    private bool HasOverlappedRebalance(bool wasJoining, int initialGeneration) =>
+        wasJoining || membership.IsJoining || membership.Metadata!.Generation != initialGeneration;
 
     public void StartAutoCommitIfDue()
     {
@@ -102,7 +106,7 @@ internal sealed partial class ConsumerCommits(
             throw new InvalidOperationException("The consumer has no group to commit offsets for.");
         }
 
-        var readFrom = TopicIdsOf(offsets.Keys);
+        var topicIds = TopicIdsOf(offsets.Keys);
         try
         {
             while (true)
@@ -113,7 +117,7 @@ internal sealed partial class ConsumerCommits(
                 {
                     await id.SendOffsetsAsync(transaction, () => membership.Metadata!, offsets, cancellation).ConfigureAwait(false);
                     // The request names topics without their ids. Checked after it, because the group drops the offsets of a topic deleted later.
-                    var recreated = await committer.FindRecreatedAsync(readFrom, cancellation).ConfigureAwait(false);
+                    var recreated = await committer.FindRecreatedAsync(topicIds, cancellation).ConfigureAwait(false);
                     if (recreated.Count > 0)
                     {
                         var beginnings = recreated.ToDictionary(partition => partition, _ => new CommittedOffset(0));
@@ -155,7 +159,15 @@ internal sealed partial class ConsumerCommits(
     /// A partition that was revoked since the given time while no transaction had the position of its returned records; null if there is none.
     /// </summary>
     /// <param name="timestamp">A value of <see cref="Stopwatch.GetTimestamp"/>.</param>
-    public TopicPartition? RevokedSince(long timestamp) => _lastRevocation is { } last && last.Timestamp >= timestamp ? last.Partition : null;
+    public TopicPartition? RevokedSince(long timestamp)
+    {
+        if (_lastRevocation is { } revocation && revocation.Timestamp >= timestamp)
+        {
+            return revocation.Partition;
+        }
+
+        return null;
+    }
 
     /// <summary>Call it when the consumer has left its group. Until then, its rebalance callbacks may commit.</summary>
     public void Close() => _isClosed = true;
@@ -178,11 +190,11 @@ internal sealed partial class ConsumerCommits(
             }
         }
 
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing, options.GivenUp);
-        limit.CancelAfter(cluster.Options.RequestTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing, options.GivenUp);
+        timeout.CancelAfter(cluster.Options.RequestTimeout);
         try
         {
-            await CommitAsync(offsets, limit.Token, mayRetry).ConfigureAwait(false);
+            await CommitAsync(offsets, timeout.Token, mayRetry).ConfigureAwait(false);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
         {
@@ -200,10 +212,16 @@ internal sealed partial class ConsumerCommits(
     /// <summary>A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's owner.</summary>
     private void ThrowIfNotOwned(IEnumerable<TopicPartition> partitions)
     {
-        if (membership.Member is not null && partitions.FirstOrDefault(partition => fetcher.Find(partition) is null) is { Topic: not null } other)
+        if (membership.Member is null)
+        {
+            return;
+        }
+
+        var lost = partitions.FirstOrDefault(partition => fetcher.Find(partition) is null);
+        if (lost.Topic is not null)
         {
             throw new CommitFailedException(
-                ErrorCode.IllegalGeneration, $"{other} is not committed: the group '{membership.Group}' has taken it from this consumer.");
+                ErrorCode.IllegalGeneration, $"{lost} is not committed: the group '{membership.Group}' has taken it from this consumer.");
         }
     }
 

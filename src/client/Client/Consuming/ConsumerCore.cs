@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Schedules what a consumer does besides reading records, the work of <see cref="Rebalancer"/> and automatic commits, as steps.</summary>
+/// <summary>Runs a consumer's housekeeping in steps: the work of <see cref="Rebalancer"/>, and automatic commits.</summary>
 /// <remarks>
 /// The reader calls <see cref="StepAsync"/> between two records if <see cref="NeedsStep"/> is set, which background tasks and a timer do. Partitions
 /// are assigned and revoked only in a step, so the application never gets a record of a revoked partition. A step continues if its caller cancels the
@@ -35,12 +35,18 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
 
         var coordinator = group is null ? null : new CoordinatorConnection(cluster, group, _lane);
         Membership = new Membership(cluster, coordinator, options, Polls, MemberChanged);
-        var committer = coordinator is null ? null : new OffsetCommitter(cluster, coordinator, options, Membership.PlaceForCommit);
-        var replay = committer is not null && options.ReplayFrom is { } from ? new Replay(cluster, committer, options, from) : null;
+        OffsetCommitter? committer = null;
+        Replay? replay = null;
         Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? findOffsets = null;
-        if (committer is not null)
+        if (coordinator is not null)
         {
-            findOffsets = replay is null ? committer.FindAsync : replay.FindAsync;
+            committer = new OffsetCommitter(cluster, coordinator, options, Membership.PlaceForCommit);
+            findOffsets = committer.FindAsync;
+            if (options.ReplayFrom is { } from)
+            {
+                replay = new Replay(cluster, committer, options, from);
+                findOffsets = replay.FindAsync;
+            }
         }
 
         Fetcher = new Fetcher(cluster, options, _lane, findOffsets, WakeReader);
@@ -48,7 +54,12 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         Rebalancer = new Rebalancer(cluster, options, Fetcher, Membership, Commits, RequestStep, _closing.Token);
         ClientTelemetry.Watch(Fetcher, cluster.Options.ClientId, group);
 
-        var interval = Commits.IsAutomatic && options.AutoCommitInterval < MaxStepInterval ? options.AutoCommitInterval : MaxStepInterval;
+        var interval = MaxStepInterval;
+        if (Commits.IsAutomatic && options.AutoCommitInterval < MaxStepInterval)
+        {
+            interval = options.AutoCommitInterval;
+        }
+
         _timer = cluster.Options.Time.CreateTimer(_ => RequestStep(), null, interval, interval);
     }
 
@@ -179,7 +190,10 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
 
         lock (_stepLock)
         {
-            _step = _step == step ? null : _step;
+            if (_step == step)
+            {
+                _step = null;
+            }
         }
 
         if (!step.IsCompletedSuccessfully)
@@ -198,7 +212,12 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     public Task UnsubscribeAsync()
     {
         Rebalancer.Subscription = null;
-        return Rebalancer.IsInCallback ? RunOutsideCallback(LeaveAsync) : LeaveAsync();
+        if (Rebalancer.IsInCallback)
+        {
+            return RunOutsideCallback(LeaveAsync);
+        }
+
+        return LeaveAsync();
     }
 
     /// <inheritdoc cref="UnsubscribeAsync" path="/summary"/>
@@ -210,7 +229,12 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
 
         _isDisposed = true;
-        return new ValueTask(Rebalancer.IsInCallback ? RunOutsideCallback(CloseAsync) : CloseAsync());
+        if (Rebalancer.IsInCallback)
+        {
+            return new ValueTask(RunOutsideCallback(CloseAsync));
+        }
+
+        return new ValueTask(CloseAsync());
     }
 
     private void RequestStep()

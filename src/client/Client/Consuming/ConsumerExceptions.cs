@@ -58,15 +58,18 @@ public sealed class UnreadableRecordException(
     private string Reason { get; } = message;
 
     /// <summary>Creates the exception for a key or value that its serde has refused.</summary>
-    internal static UnreadableRecordException Of(ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error) => new(
-        ErrorCode.InvalidRecord, record.TopicPartition, record.Offset, record.Offset + 1,
-        $"the {(isKey ? "key" : "value")} is no {expected.Name}: {error.Message}", error)
+    internal static UnreadableRecordException Of(ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error)
     {
-        Key = record.Key,
-        Value = record.Value,
-        Headers = record.Headers,
-        Timestamp = record.Timestamp,
-    };
+        var part = isKey ? "key" : "value";
+        var reason = $"the {part} is no {expected.Name}: {error.Message}";
+        return new(ErrorCode.InvalidRecord, record.TopicPartition, record.Offset, record.Offset + 1, reason, error)
+        {
+            Key = record.Key,
+            Value = record.Value,
+            Headers = record.Headers,
+            Timestamp = record.Timestamp,
+        };
+    }
 
     /// <summary>A copy whose message also says how to skip the record, which depends on the API that has read it.</summary>
     internal UnreadableRecordException WithAdvice(string advice) =>

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Makes records for the application out of those in a batch.</summary>
+/// <summary>Deserializes the records of a fetched batch for the application.</summary>
 internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerde<TValue> values)
 {
     /// <summary>The same serdes if they need the record's topic or headers; otherwise null.</summary>
@@ -18,11 +18,9 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
     {
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(TimestampMsOf(header, record));
         var headers = RecordHeaders.Of(record);
-        var ofKey = new RecordPart(partition.Topic, isKey: true, headers);
-        var ofValue = new RecordPart(partition.Topic, isKey: false, headers);
-        preparing = Preparation.Both(
-            record.HasKey && _keysOfRecords is not null ? Preparation.OfReading(record.Key, _keysOfRecords, ofKey) : null,
-            record.HasValue && _valuesOfRecords is not null ? Preparation.OfReading(record.Value, _valuesOfRecords, ofValue) : null);
+        var keyPart = new RecordPart(partition.Topic, isKey: true, headers);
+        var valuePart = new RecordPart(partition.Topic, isKey: false, headers);
+        preparing = PrepareSerdes(record, keyPart, valuePart);
         if (preparing is not null)
         {
             return null!;
@@ -31,11 +29,9 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         var isKey = true;
         try
         {
-            var key = !record.HasKey ? default : _keysOfRecords is not null ? _keysOfRecords.Read(record.Key, ofKey) : keys.Read(record.Key);
+            var key = record.HasKey ? Deserialize(record.Key, keys, _keysOfRecords, keyPart) : default;
             isKey = false;
-            var value = !record.HasValue ? default : _valuesOfRecords is not null
-                ? _valuesOfRecords.Read(record.Value, ofValue)
-                : values.Read(record.Value);
+            var value = record.HasValue ? Deserialize(record.Value, values, _valuesOfRecords, valuePart) : default;
             return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
             {
                 HasKey = record.HasKey,
@@ -45,17 +41,54 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         }
         catch (Exception e) when (!Causes.IsOutOfMemory(e))
         {
-            var bytes = new ConsumedRecord<byte[], byte[]>(
-                partition.Topic, partition.Partition, offset, timestamp, record.HasKey ? record.Key.ToArray() : null,
-                record.HasValue ? record.Value.ToArray() : null, headers);
-            throw UnreadableRecordException.Of(bytes, isKey, isKey ? typeof(TKey) : typeof(TValue), e);
+            var keyBytes = record.HasKey ? record.Key.ToArray() : null;
+            var valueBytes = record.HasValue ? record.Value.ToArray() : null;
+            var rawRecord = new ConsumedRecord<byte[], byte[]>(
+                partition.Topic, partition.Partition, offset, timestamp, keyBytes, valueBytes, headers);
+            var expectedType = isKey ? typeof(TKey) : typeof(TValue);
+            throw UnreadableRecordException.Of(rawRecord, isKey, expectedType, e);
         }
     }
 
     public static DateTimeOffset TimeOf(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(Clamp(timestamp));
 
-    public static long TimestampMsOf(in RecordBatchHeader header, in RecordView record) =>
-        Clamp(header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta);
+    public static long TimestampMsOf(in RecordBatchHeader header, in RecordView record)
+    {
+        if (header.TimestampType == TimestampType.LogAppendTime)
+        {
+            return Clamp(header.MaxTimestamp);
+        }
+
+        return Clamp(header.BaseTimestamp + record.TimestampDelta);
+    }
+
+    /// <returns>Null if both serdes can read the record now.</returns>
+    private Task? PrepareSerdes(in RecordView record, in RecordPart keyPart, in RecordPart valuePart)
+    {
+        Task? keyPreparation = null;
+        if (record.HasKey && _keysOfRecords is not null)
+        {
+            keyPreparation = Preparation.OfReading(record.Key, _keysOfRecords, keyPart);
+        }
+
+        Task? valuePreparation = null;
+        if (record.HasValue && _valuesOfRecords is not null)
+        {
+            valuePreparation = Preparation.OfReading(record.Value, _valuesOfRecords, valuePart);
+        }
+
+        return Preparation.Both(keyPreparation, valuePreparation);
+    }
+
+    private static T Deserialize<T>(ReadOnlySpan<byte> bytes, ISerde<T> serde, IRecordSerde<T>? recordSerde, in RecordPart part)
+    {
+        if (recordSerde is not null)
+        {
+            return recordSerde.Read(bytes, part);
+        }
+
+        return serde.Read(bytes);
+    }
 
     private static long Clamp(long timestampMs) => Math.Clamp(timestampMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
 }

@@ -2,8 +2,9 @@ namespace Milena.Client;
 
 /// <summary>A directed graph with capacities and costs, in which <see cref="Solve"/> finds the cheapest of the maximum flows.</summary>
 /// <remarks>
-/// The primal-dual method: a shortest-path search prices the nodes, and blocking flows then fill all paths of that price at once. So the number of
-/// searches depends on the number of different path costs, not on the size of the flow.
+/// The primal-dual method: Dijkstra's search updates the node potentials, and blocking flows then saturate all
+/// cheapest paths at once. So the number of searches depends on the number of different path costs, not on the size
+/// of the flow.
 /// </remarks>
 internal sealed class FlowNetwork
 {
@@ -12,7 +13,7 @@ internal sealed class FlowNetwork
 
     private const long Unreached = long.MaxValue;
 
-    // Edge e and its reverse e ^ 1 are neighbours. The free capacity of the reverse is the flow of the edge.
+    // Edge e and its reverse e ^ 1 are stored side by side. The reverse's residual capacity is the edge's flow.
     private readonly List<int> _target = [];
     private readonly List<int> _free = [];
     private readonly List<long> _cost = [];
@@ -62,7 +63,7 @@ internal sealed class FlowNetwork
         }
     }
 
-    /// <summary>The prices keep this from being negative for any edge with free capacity. It is zero on all cheapest paths.</summary>
+    /// <summary>The potentials keep this non-negative for edges with residual capacity. It is zero on all cheapest paths.</summary>
     private long ExtraCostOf(int edge) => _cost[edge] + _price[_target[edge ^ 1]] - _price[_target[edge]];
 
     private bool IsUsable(int edge) => _free[edge] > 0 && ExtraCostOf(edge) == 0;
@@ -82,11 +83,11 @@ internal sealed class FlowNetwork
 
             foreach (var edge in _edgesFrom[node])
             {
-                var further = distance + ExtraCostOf(edge);
-                if (_free[edge] > 0 && further < _distance[_target[edge]])
+                var candidateDistance = distance + ExtraCostOf(edge);
+                if (_free[edge] > 0 && candidateDistance < _distance[_target[edge]])
                 {
-                    _distance[_target[edge]] = further;
-                    nearest.Enqueue(_target[edge], further);
+                    _distance[_target[edge]] = candidateDistance;
+                    nearest.Enqueue(_target[edge], candidateDistance);
                 }
             }
         }
@@ -94,20 +95,20 @@ internal sealed class FlowNetwork
         return _distance[Sink] != Unreached;
     }
 
-    /// <returns>For each node, the number of nodes on the shortest usable path to it; 0 if there is none.</returns>
+    /// <returns>For each node, the number of nodes on the shortest admissible path to it; 0 if there is none.</returns>
     private int[] FindDepths()
     {
         var depths = new int[_edgesFrom.Count];
         depths[Source] = 1;
-        var waiting = new Queue<int>([Source]);
-        while (waiting.TryDequeue(out var node))
+        var queue = new Queue<int>([Source]);
+        while (queue.TryDequeue(out var node))
         {
             foreach (var edge in _edgesFrom[node])
             {
                 if (depths[_target[edge]] == 0 && IsUsable(edge))
                 {
                     depths[_target[edge]] = depths[node] + 1;
-                    waiting.Enqueue(_target[edge]);
+                    queue.Enqueue(_target[edge]);
                 }
             }
         }
@@ -115,12 +116,12 @@ internal sealed class FlowNetwork
         return depths;
     }
 
-    /// <summary>Fills usable paths that get deeper with every edge, until none is left. A path may be too long for recursion.</summary>
+    /// <summary>Saturates all paths of the level graph. Iterative, because a path may be too long for recursion.</summary>
     private void FillPaths(int[] depths)
     {
-        var tried = new int[_edgesFrom.Count];
+        var nextEdgeIndex = new int[_edgesFrom.Count];
         var path = new Stack<int>();
-        while (tried[Source] < _edgesFrom[Source].Count)
+        while (nextEdgeIndex[Source] < _edgesFrom[Source].Count)
         {
             var node = path.TryPeek(out var last) ? _target[last] : Source;
             if (node == Sink)
@@ -132,20 +133,22 @@ internal sealed class FlowNetwork
                     _free[edge ^ 1] += amount;
                 }
             }
-            else if (tried[node] == _edgesFrom[node].Count)
+            else if (nextEdgeIndex[node] == _edgesFrom[node].Count)
             {
-                tried[_target[path.Pop() ^ 1]]++;
+                // Dead end: backtrack, and try the previous node's next edge.
+                var previousNode = _target[path.Pop() ^ 1];
+                nextEdgeIndex[previousNode]++;
             }
             else
             {
-                var edge = _edgesFrom[node][tried[node]];
+                var edge = _edgesFrom[node][nextEdgeIndex[node]];
                 if (depths[_target[edge]] == depths[node] + 1 && IsUsable(edge))
                 {
                     path.Push(edge);
                 }
                 else
                 {
-                    tried[node]++;
+                    nextEdgeIndex[node]++;
                 }
             }
         }

@@ -31,14 +31,14 @@ internal sealed class PartitionBalancer
     public static int[] Balance(IReadOnlyList<MemberSubscription> members, IReadOnlyList<AssignmentUnit> units)
     {
         // A member in a rack without replicas is equally far from all partitions, so it counts as a member without a rack.
-        List<string> racks =
-        [
-            .. units.SelectMany(unit => unit.ReplicaRacks).SelectMany(replicas => replicas)
-                .Intersect(members.Select(member => member.Rack).OfType<string>()).Where(rack => rack.Length > 0),
-        ];
+        var memberRacks = members.Select(member => member.Rack).OfType<string>();
+        var replicaRacks = units.SelectMany(unit => unit.ReplicaRacks).SelectMany(replicas => replicas);
+        var racks = replicaRacks.Intersect(memberRacks).Where(rack => rack.Length > 0).ToList();
+
         var balancer = new PartitionBalancer(units, members.Count);
         var cohorts = balancer.FormCohorts(members, racks);
-        var tiers = new Stack<Tier>([new Tier(cohorts, balancer.FormPools(cohorts, racks), MinLoad: 0, MaxLoad: units.Count)]);
+        var pools = balancer.FormPools(cohorts, racks);
+        var tiers = new Stack<Tier>([new Tier(cohorts, pools, MinLoad: 0, MaxLoad: units.Count)]);
         while (tiers.TryPop(out var tier))
         {
             if (tier.Pools.Count == 0)
@@ -74,7 +74,8 @@ internal sealed class PartitionBalancer
             }
 
             var topics = member.Topics.Where(topicNumbers.ContainsKey).Distinct().ToList();
-            var key = (Topics: string.Join(',', topics.Select(topic => topicNumbers[topic]).Order()), Rack: racks.IndexOf(member.Rack ?? ""));
+            var topicsKey = string.Join(',', topics.Select(topic => topicNumbers[topic]).Order());
+            var key = (Topics: topicsKey, Rack: racks.IndexOf(member.Rack ?? ""));
             if (!cohorts.TryGetValue(key, out var cohort))
             {
                 cohort = new Cohort(cohorts.Count, topics, key.Rack);
@@ -90,19 +91,33 @@ internal sealed class PartitionBalancer
 
     private List<Pool> FormPools(List<Cohort> cohorts, List<string> racks)
     {
-        var unitsOf = Enumerable.Range(0, _units.Count).ToLookup(unit => _units[unit].Topic);
-        var subscribersOf = cohorts.SelectMany(cohort => cohort.Topics, (cohort, topic) => (cohort, topic))
+        var unitsByTopic = Enumerable.Range(0, _units.Count).ToLookup(unit => _units[unit].Topic);
+        var subscribersByTopic = cohorts
+            .SelectMany(cohort => cohort.Topics, (cohort, topic) => (cohort, topic))
             .ToLookup(pair => pair.topic, pair => pair.cohort);
-        return
-        [
-            .. from topic in unitsOf
-               group topic by string.Join(',', subscribersOf[topic.Key].Select(cohort => cohort.Number)) into topics
-               from pool in topics.SelectMany(topic => topic).GroupBy(unit => racks.Count == 0 ? "" : string.Join(',', RemoteReadsOf(unit)))
-               select new Pool([.. pool], [.. subscribersOf[_units[pool.First()].Topic]], RemoteReadsOf(pool.First())),
-        ];
 
-        int[] RemoteReadsOf(int unit) =>
-            [.. racks.Select(rack => _units[unit].ReplicaRacks.Count(replicas => replicas.Count > 0 && !replicas.Contains(rack)))];
+        var pools = new List<Pool>();
+        foreach (var topics in unitsByTopic.GroupBy(topic => GetSubscribersKey(topic.Key)))
+        {
+            foreach (var units in topics.SelectMany(topic => topic).GroupBy(GetRacksKey))
+            {
+                var firstUnit = units.First();
+                var subscribers = subscribersByTopic[_units[firstUnit].Topic];
+                pools.Add(new Pool([.. units], [.. subscribers], CountRemoteReadsByRack(firstUnit)));
+            }
+        }
+
+        return pools;
+
+        string GetSubscribersKey(string topic) =>
+            string.Join(',', subscribersByTopic[topic].Select(cohort => cohort.Number));
+
+        string GetRacksKey(int unit) => racks.Count == 0 ? "" : string.Join(',', CountRemoteReadsByRack(unit));
+
+        int[] CountRemoteReadsByRack(int unit) => [.. racks.Select(rack => CountRemoteReads(unit, rack))];
+
+        int CountRemoteReads(int unit, string rack) =>
+            _units[unit].ReplicaRacks.Count(replicas => replicas.Count > 0 && !replicas.Contains(rack));
     }
 
     /// <summary>Divides a tier into the members that must take at least a certain load and those that need take no more than it.</summary>
@@ -118,7 +133,8 @@ internal sealed class PartitionBalancer
         var poolNodes = tier.Pools.ToDictionary(pool => pool, _ => network.AddNode());
         foreach (var cohort in tier.Cohorts)
         {
-            network.AddEdge(cohortNodes[cohort], FlowNetwork.Sink, (int)Math.Min(int.MaxValue, (long)load * cohort.Members.Count));
+            var capacity = (int)Math.Min(int.MaxValue, (long)load * cohort.Members.Count);
+            network.AddEdge(cohortNodes[cohort], FlowNetwork.Sink, capacity);
         }
 
         foreach (var pool in tier.Pools)
@@ -133,7 +149,9 @@ internal sealed class PartitionBalancer
         network.Solve();
         var cohorts = tier.Cohorts.ToLookup(cohort => network.IsBeforeBottleneck(cohortNodes[cohort]));
         var pools = tier.Pools.ToLookup(pool => network.IsBeforeBottleneck(poolNodes[pool]));
-        return [new([.. cohorts[true]], [.. pools[true]], load, tier.MaxLoad), new([.. cohorts[false]], [.. pools[false]], tier.MinLoad, load)];
+        var upperTier = new Tier([.. cohorts[true]], [.. pools[true]], MinLoad: load, tier.MaxLoad);
+        var lowerTier = new Tier([.. cohorts[false]], [.. pools[false]], tier.MinLoad, MaxLoad: load);
+        return [upperTier, lowerTier];
     }
 
     /// <summary>Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among them.</summary>
@@ -143,6 +161,8 @@ internal sealed class PartitionBalancer
         const int moveCost = 1;
         var remoteReadCost = tier.UnitCount + 1L; // More than all moves together.
         var network = new FlowNetwork();
+
+        // Each member takes the minimum load, and at most one of the remaining units.
         var remainder = network.AddNode();
         network.AddEdge(remainder, FlowNetwork.Sink, tier.UnitCount - (tier.MinLoad * tier.MemberCount));
         var cohortNodes = tier.Cohorts.ToDictionary(cohort => cohort, _ => network.AddNode());
@@ -156,38 +176,49 @@ internal sealed class PartitionBalancer
             network.AddEdge(memberNodes[member], remainder, 1);
         }
 
-        var routes = tier.Pools.ConvertAll(Connect);
+        var routes = tier.Pools.ConvertAll(AddPoolEdges);
         network.Solve();
-        var arriving = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
+
+        // Read the assignment from the flow: units stay with their owners, or move to a cohort and then to a member.
+        var movedUnitsByCohort = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
         foreach (var (pool, toOwners, toCohorts) in routes)
         {
             var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.FlowOf(route.Edge))).ToList();
             kept.ForEach(unit => _assignees[unit] = _units[unit].Owner);
             var quotas = toCohorts.Select(route => (route.Cohort, network.FlowOf(route.Edge)));
-            Distribute(pool.Units.Except(kept), quotas, (unit, cohort) => arriving[cohort].Add(unit));
+            Distribute(pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
         }
 
         foreach (var cohort in tier.Cohorts)
         {
             var quotas = cohort.Members.Select(member => (member, network.FlowOf(memberEdges[member])));
-            Distribute(arriving[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
+            Distribute(movedUnitsByCohort[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
         }
 
-        Routes Connect(Pool pool)
+        Routes AddPoolEdges(Pool pool)
         {
             var node = network.AddNode();
             network.AddEdge(FlowNetwork.Source, node, pool.Units.Count);
             var costs = pool.Subscribers.Where(cohortNodes.ContainsKey)
                 .ToDictionary(cohort => cohort, cohort => cohort.Rack < 0 ? 0 : pool.RemoteReads[cohort.Rack] * remoteReadCost);
-            var toOwners =
-                from unit in pool.Units
-                group unit by _units[unit].Owner into owned
-                where owned.Key >= 0 && costs.ContainsKey(_cohortOf[owned.Key])
-                select (owned.ToList(), network.AddEdge(node, memberNodes[owned.Key], owned.Count(), costs[_cohortOf[owned.Key]]));
-            return new Routes(
-                pool,
-                [.. toOwners],
-                [.. costs.Select(cost => (cost.Key, network.AddEdge(node, cohortNodes[cost.Key], int.MaxValue, cost.Value + moveCost)))]);
+            var poolRoutes = new Routes(pool, ToOwners: [], ToCohorts: []);
+            foreach (var ownedUnits in pool.Units.GroupBy(unit => _units[unit].Owner))
+            {
+                var owner = ownedUnits.Key;
+                if (owner >= 0 && costs.TryGetValue(_cohortOf[owner], out var cost))
+                {
+                    var edge = network.AddEdge(node, memberNodes[owner], ownedUnits.Count(), cost);
+                    poolRoutes.ToOwners.Add((ownedUnits.ToList(), edge));
+                }
+            }
+
+            foreach (var (cohort, cost) in costs)
+            {
+                var edge = network.AddEdge(node, cohortNodes[cohort], int.MaxValue, cost + moveCost);
+                poolRoutes.ToCohorts.Add((cohort, edge));
+            }
+
+            return poolRoutes;
         }
     }
 
@@ -196,13 +227,13 @@ internal sealed class PartitionBalancer
         Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
 
     /// <summary>Gives the units to the recipients in turn, until each has its quota.</summary>
-    private static void Distribute<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> give)
+    private static void Distribute<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> assign)
     {
         var turns = new Queue<(T Recipient, int Quota)>(quotas.Where(turn => turn.Quota > 0));
         foreach (var unit in units)
         {
             var (recipient, quota) = turns.Dequeue();
-            give(unit, recipient);
+            assign(unit, recipient);
             if (quota > 1)
             {
                 turns.Enqueue((recipient, quota - 1));

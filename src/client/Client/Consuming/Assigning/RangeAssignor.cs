@@ -13,28 +13,33 @@ internal sealed class RangeAssignor : Assignor
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
-        var ordered = InOrder(members).ToList();
-        var subscribers = ordered.Index().SelectMany(member => member.Item.Topics.Distinct(), (member, topic) => (topic, member.Index))
+        var sortedMembers = InOrder(members).ToList();
+        var subscribers = sortedMembers.Index().SelectMany(member => member.Item.Topics.Distinct(), (member, topic) => (topic, member.Index))
             .ToLookup(pair => pair.topic, pair => pair.Index);
         var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
-        foreach (var alike in topics.Keys.Where(subscribers.Contains).Order(StringComparer.Ordinal)
-            .GroupBy(topic => (topics[topic].Partitions, Subscribers: string.Join(',', subscribers[topic]))))
+        var topicGroups = topics.Keys
+            .Where(subscribers.Contains)
+            .Order(StringComparer.Ordinal)
+            .GroupBy(topic => (topics[topic].Partitions, Subscribers: string.Join(',', subscribers[topic])));
+        foreach (var coPartitionedTopics in topicGroups)
         {
-            var first = alike.First();
-            var readers = subscribers[first].Select(index => ordered[index] with { Topics = [first] }).ToList();
-            var assignees = Ranges(alike.Key.Partitions, readers.Count);
+            // All topics of the group get the same assignment, so the first one stands for them.
+            var firstTopic = coPartitionedTopics.First();
+            var readers = subscribers[firstTopic].Select(index => sortedMembers[index] with { Topics = [firstTopic] }).ToList();
+            var assignees = Ranges(coPartitionedTopics.Key.Partitions, readers.Count);
             if (readers.Exists(reader => !string.IsNullOrEmpty(reader.Rack)))
             {
-                var racks = alike.Select(topic => topics[topic].Racks).OfType<IReadOnlyList<IReadOnlySet<string>>>().ToList();
-                var units = assignees.Select((owner, partition) => new AssignmentUnit(first, owner, racks.ConvertAll(topic => topic[partition])));
+                var racks = coPartitionedTopics.Select(topic => topics[topic].Racks).OfType<IReadOnlyList<IReadOnlySet<string>>>().ToList();
+                var units = assignees.Select((owner, partition) => new AssignmentUnit(firstTopic, owner, racks.ConvertAll(topic => topic[partition])));
                 assignees = PartitionBalancer.Balance(readers, [.. units]);
             }
 
-            foreach (var topic in alike)
+            foreach (var topic in coPartitionedTopics)
             {
                 for (var partition = 0; partition < assignees.Length; partition++)
                 {
-                    assignments[readers[assignees[partition]].MemberId].Add(new TopicPartition(topic, partition));
+                    var member = readers[assignees[partition]];
+                    assignments[member.MemberId].Add(new TopicPartition(topic, partition));
                 }
             }
         }
@@ -43,6 +48,15 @@ internal sealed class RangeAssignor : Assignor
     }
 
     /// <returns>For each partition, the index of its member. The first members take the partitions that do not divide evenly.</returns>
-    private static int[] Ranges(int partitions, int members) =>
-        [.. Enumerable.Range(0, members).SelectMany(member => Enumerable.Repeat(member, (partitions + members - 1 - member) / members))];
+    private static int[] Ranges(int partitions, int members)
+    {
+        var assignees = new List<int>();
+        for (var member = 0; member < members; member++)
+        {
+            var rangeLength = (partitions + members - 1 - member) / members;
+            assignees.AddRange(Enumerable.Repeat(member, rangeLength));
+        }
+
+        return [.. assignees];
+    }
 }

@@ -9,28 +9,28 @@ internal sealed class RoundRobinAssignor : Assignor
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
-        var shares = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
-        var circle = InOrder(members).ToList();
+        var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
+        var sortedMembers = InOrder(members).ToList();
         var next = 0;
-        foreach (var (topic, partitions) in topics.OrderBy(topic => topic.Key, StringComparer.Ordinal))
+        foreach (var (topic, topicInfo) in topics.OrderBy(topic => topic.Key, StringComparer.Ordinal))
         {
-            if (!circle.Exists(member => member.Topics.Contains(topic)))
+            if (!sortedMembers.Exists(member => member.Topics.Contains(topic)))
             {
                 continue;
             }
 
-            for (var partition = 0; partition < partitions.Partitions; partition++)
+            for (var partition = 0; partition < topicInfo.Partitions; partition++)
             {
-                while (!circle[next].Topics.Contains(topic))
+                while (!sortedMembers[next].Topics.Contains(topic))
                 {
-                    next = (next + 1) % circle.Count;
+                    next = (next + 1) % sortedMembers.Count;
                 }
 
-                shares[circle[next].MemberId].Add(new TopicPartition(topic, partition));
-                next = (next + 1) % circle.Count;
+                assignments[sortedMembers[next].MemberId].Add(new TopicPartition(topic, partition));
+                next = (next + 1) % sortedMembers.Count;
             }
         }
 
-        return shares;
+        return assignments;
     }
 }

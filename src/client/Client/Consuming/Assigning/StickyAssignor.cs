@@ -6,6 +6,8 @@ namespace Milena.Client;
 /// <summary>The partitions that a member reports as its own, and the generation in which it got them; -1 if it does not say.</summary>
 internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, int Generation)
 {
+    private const int NoGeneration = -1;
+
     /// <summary>Reads the user data of KIP-54: topics with their partitions, and then the generation, which old clients leave out.</summary>
     /// <returns>An empty claim if the data is missing or unreadable.</returns>
     public static OwnershipClaim Read(ReadOnlyMemory<byte>? userData)
@@ -13,17 +15,26 @@ internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, 
         var data = userData.GetValueOrDefault();
         var reader = new ProtocolReader(data);
         var partitions = new List<TopicPartition>();
-        for (var topics = reader.ReadArrayLength(compact: false, nullable: false, sizeof(short) + sizeof(int)); topics > 0
-            && !reader.Failed; topics--)
+        const int minTopicBytes = sizeof(short) + sizeof(int);
+        var topicCount = reader.ReadArrayLength(compact: false, nullable: false, minTopicBytes);
+        for (var i = 0; i < topicCount && !reader.Failed; i++)
         {
             var topic = reader.ReadString(compact: false);
-            for (var count = reader.ReadArrayLength(compact: false, nullable: false, sizeof(int)); count > 0 && !reader.Failed; count--)
+            var partitionCount = reader.ReadArrayLength(compact: false, nullable: false, sizeof(int));
+            for (var j = 0; j < partitionCount && !reader.Failed; j++)
             {
                 partitions.Add(new TopicPartition(topic, reader.ReadInt32()));
             }
         }
 
-        return reader.Failed ? new([], -1) : new(partitions, data.Length - reader.Position < sizeof(int) ? -1 : reader.ReadInt32());
+        if (reader.Failed)
+        {
+            return new OwnershipClaim([], NoGeneration);
+        }
+
+        var hasGeneration = data.Length - reader.Position >= sizeof(int);
+        var generation = hasGeneration ? reader.ReadInt32() : NoGeneration;
+        return new OwnershipClaim(partitions, generation);
     }
 
     public byte[] ToUserData()
@@ -59,25 +70,40 @@ internal abstract class StickyAssignorBase : Assignor
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
-        var ordered = InOrder(members).ToList();
-        var owners = OwnersOf(ordered);
-        var partitions = members.SelectMany(member => member.Topics).Distinct().Where(topics.ContainsKey).Order(StringComparer.Ordinal)
-            .SelectMany(topic => Enumerable.Range(0, topics[topic].Partitions), (topic, partition) => new TopicPartition(topic, partition)).ToList();
-        var assignees = PartitionBalancer.Balance(ordered, partitions.ConvertAll(partition => new AssignmentUnit(
-            partition.Topic,
-            owners.TryGetValue(partition, out var owner) ? owner.Member : -1,
-            topics[partition.Topic].Racks is { } racks ? [racks[partition.Partition]] : [])));
+        var sortedMembers = InOrder(members).ToList();
+        var owners = OwnersOf(sortedMembers);
+        var subscribedTopics = members
+            .SelectMany(member => member.Topics)
+            .Distinct()
+            .Where(topics.ContainsKey)
+            .Order(StringComparer.Ordinal);
+        var partitions = subscribedTopics
+            .SelectMany(
+                topic => Enumerable.Range(0, topics[topic].Partitions),
+                (topic, partition) => new TopicPartition(topic, partition))
+            .ToList();
+        var assignees = PartitionBalancer.Balance(sortedMembers, partitions.ConvertAll(CreateUnit));
 
         var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
         foreach (var (partition, assignee) in partitions.Zip(assignees))
         {
-            if (!IsCooperative || !owners.TryGetValue(partition, out var owner) || owner.Member == assignee)
+            var mustBeRevokedFirst =
+                IsCooperative && owners.TryGetValue(partition, out var owner) && owner.Member != assignee;
+            if (!mustBeRevokedFirst)
             {
-                assignments[ordered[assignee].MemberId].Add(partition);
+                assignments[sortedMembers[assignee].MemberId].Add(partition);
             }
         }
 
         return assignments;
+
+        AssignmentUnit CreateUnit(TopicPartition partition)
+        {
+            var owner = owners.TryGetValue(partition, out var claim) ? claim.Member : Disputed;
+            var racks = topics[partition.Topic].Racks;
+            IReadOnlyList<IReadOnlySet<string>> replicaRacks = racks is null ? [] : [racks[partition.Partition]];
+            return new AssignmentUnit(partition.Topic, owner, replicaRacks);
+        }
     }
 
     protected abstract OwnershipClaim ClaimOf(MemberSubscription member);
@@ -132,10 +158,14 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
     /// <remarks>
     /// Before version 2 of the subscription, only the user data has the generation: alone from Java, after the partitions from librdkafka.
     /// </remarks>
-    protected override OwnershipClaim ClaimOf(MemberSubscription member) => new(member.Owned, member switch
+    protected override OwnershipClaim ClaimOf(MemberSubscription member)
     {
-        { Generation: >= 0 } => member.Generation,
-        { UserData: { Length: sizeof(int) } data } => new ProtocolReader(data).ReadInt32(),
-        _ => OwnershipClaim.Read(member.UserData).Generation,
-    });
+        var generation = member switch
+        {
+            { Generation: >= 0 } => member.Generation,
+            { UserData: { Length: sizeof(int) } data } => new ProtocolReader(data).ReadInt32(),
+            _ => OwnershipClaim.Read(member.UserData).Generation,
+        };
+        return new OwnershipClaim(member.Owned, generation);
+    }
 }

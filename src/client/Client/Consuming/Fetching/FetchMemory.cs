@@ -28,8 +28,11 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
     /// <returns>The limit for the response, which must be passed to <see cref="EndFetch"/>.</returns>
     public int BeginFetch(int broker, int maxBytes)
     {
-        var wanted = Math.Min(2 * _lastBytesByBroker.GetValueOrDefault(broker, UsualBytes), memory.SpareBufferBytes / 4);
-        var limit = (int)Math.Min(maxBytes, IsShort ? ShortBytes : Math.Max(wanted, UnreservedBytes));
+        // Allow twice the last response, but at most a quarter of the spare memory.
+        var lastResponseBytes = _lastBytesByBroker.GetValueOrDefault(broker, UsualBytes);
+        var expectedBytes = Math.Min(2 * lastResponseBytes, memory.SpareBufferBytes / 4);
+        var allowedBytes = IsShort ? ShortBytes : Math.Max(expectedBytes, UnreservedBytes);
+        var limit = (int)Math.Min(maxBytes, allowedBytes);
         _held.Overdraw(Math.Max(0, limit - UnreservedBytes));
         return limit;
     }

@@ -11,6 +11,7 @@ internal sealed class FetchSession
 {
     private const int First = 0;
     private const int Sessionless = -1;
+    private const int NoSessionId = 0;
 
     private readonly Dictionary<TopicPartition, Sent> _sent = [];
     private readonly Dictionary<Guid, string> _names = [];
@@ -27,8 +28,10 @@ internal sealed class FetchSession
     /// <param name="wanted">In the order in which they are served when not all fit into the response.</param>
     public void Fill(FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
     {
-        var now = wanted.Select(position => (position.Partition, Now: StateOf(position, view, maxPartitionBytes))).ToList();
-        if (now.Exists(entry => _sent.TryGetValue(entry.Partition, out var before) && before.TopicId != entry.Now.TopicId))
+        var current = wanted
+            .Select(position => (position.Partition, State: StateOf(position, view, maxPartitionBytes)))
+            .ToList();
+        if (current.Exists(entry => HasTopicIdChanged(entry.Partition, entry.State)))
         {
             // The topic was deleted and created again with the same name.
             Restart();
@@ -43,15 +46,19 @@ internal sealed class FetchSession
             _ends.Clear();
         }
 
-        var changed = now.Where(entry => !_sent.TryGetValue(entry.Partition, out var before) || before != entry.Now).ToList();
-        var forgotten = _sent.Keys.Except(wanted.Select(position => position.Partition))
-            .Select(partition => (Partition: partition, _sent[partition].TopicId)).ToList();
-        foreach (var (partition, _) in forgotten)
-        {
-            _sent.Remove(partition);
-            _ends.Remove(partition);
-        }
+        var changed = current.Where(entry => HasStateChanged(entry.Partition, entry.State)).ToList();
+        AddForgottenPartitions(request, wanted);
+        AddChangedPartitions(request, changed);
+    }
 
+    private bool HasTopicIdChanged(TopicPartition partition, Sent state) =>
+        _sent.TryGetValue(partition, out var previous) && previous.TopicId != state.TopicId;
+
+    private bool HasStateChanged(TopicPartition partition, Sent state) =>
+        !_sent.TryGetValue(partition, out var previous) || previous != state;
+
+    private void AddChangedPartitions(FetchRequest request, List<(TopicPartition Partition, Sent State)> changed)
+    {
         request.Topics = [];
         foreach (var (partition, state) in changed)
         {
@@ -70,6 +77,19 @@ internal sealed class FetchSession
                 CurrentLeaderEpoch = state.Epoch,
                 PartitionMaxBytes = state.MaxBytes,
             });
+        }
+    }
+
+    private void AddForgottenPartitions(FetchRequest request, IReadOnlyList<PartitionPosition> wanted)
+    {
+        var forgotten = _sent.Keys
+            .Except(wanted.Select(position => position.Partition))
+            .Select(partition => (Partition: partition, _sent[partition].TopicId))
+            .ToList();
+        foreach (var (partition, _) in forgotten)
+        {
+            _sent.Remove(partition);
+            _ends.Remove(partition);
         }
 
         request.ForgottenTopicsData =
@@ -98,19 +118,24 @@ internal sealed class FetchSession
     {
         if (error == ErrorCode.FetchSessionIdNotFound)
         {
-            _id = 0;
+            _id = NoSessionId;
             _epoch = First;
         }
         else if (error != ErrorCode.None)
         {
             Restart();
         }
+        else if (sessionId == NoSessionId)
+        {
+            // The broker has no space for a session, so the next request is a full one.
+            _id = NoSessionId;
+            _epoch = First;
+        }
         else
         {
-            // Session id 0 means that the broker has no space for a session, so the next request is a full one. The epoch wraps to 1, because
-            // 0 starts a new session.
+            // The epoch wraps to 1, because 0 starts a new session.
             _id = sessionId;
-            _epoch = sessionId == 0 ? First : _epoch == int.MaxValue ? 1 : _epoch + 1;
+            _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
         }
     }
 
@@ -122,7 +147,7 @@ internal sealed class FetchSession
     private static Sent StateOf(PartitionPosition position, ClusterView view, int maxPartitionBytes)
     {
         var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
-        return new Sent(
-            topic?.Id ?? Guid.Empty, position.FetchOffset, topic?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1, maxPartitionBytes);
+        var leaderEpoch = topic?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1;
+        return new Sent(topic?.Id ?? Guid.Empty, position.FetchOffset, leaderEpoch, maxPartitionBytes);
     }
 }

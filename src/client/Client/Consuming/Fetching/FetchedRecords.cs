@@ -96,7 +96,11 @@ internal sealed class FetchedRecords(
         var isRead = NextBatch();
         header = _header;
         records = _records;
-        _read += records.IsEmpty ? 0 : header.RecordCount;
+        if (!records.IsEmpty)
+        {
+            _read += header.RecordCount;
+        }
+
         return isRead;
     }
 
@@ -111,9 +115,10 @@ internal sealed class FetchedRecords(
     /// <summary>Reports the records read since the last call to telemetry. May run concurrently with the reader.</summary>
     public void RecordConsumed()
     {
-        if (Interlocked.Exchange(ref _read, 0) is > 0 and var read)
+        var count = Interlocked.Exchange(ref _read, 0);
+        if (count > 0)
         {
-            ClientTelemetry.RecordConsumed(position.Partition, read);
+            ClientTelemetry.RecordConsumed(position.Partition, count);
         }
     }
 
@@ -126,11 +131,11 @@ internal sealed class FetchedRecords(
 
     private void ReleaseUnpacked()
     {
-        if (_unpacked is { } unpacked)
+        if (_unpacked is { } buffer)
         {
             _unpacked = null;
-            memory?.Release(unpacked.Capacity);
-            unpacked.Dispose();
+            memory?.Release(buffer.Capacity);
+            buffer.Dispose();
         }
     }
 
@@ -183,10 +188,7 @@ internal sealed class FetchedRecords(
         _records = batch[RecordBatchHeader.Size..];
         if (_header.Codec != CompressionCodec.None && _header.RecordCount > 0)
         {
-            var isUnpacked = memory is null
-                ? Compression.TryDecompress(_header.Codec, _records.Span, Compression.MaxDecompressedBound, out _unpacked, out var reason)
-                : memory.TryDecompress(_header.Codec, _records.Span, out _unpacked, out reason);
-            if (!isUnpacked)
+            if (!TryDecompressRecords(out var reason))
             {
                 throw Damaged($"the batch cannot be unpacked: {reason}");
             }
@@ -195,11 +197,23 @@ internal sealed class FetchedRecords(
         }
     }
 
+    private bool TryDecompressRecords(out string reason)
+    {
+        if (memory is not null)
+        {
+            return memory.TryDecompress(_header.Codec, _records.Span, out _unpacked, out reason);
+        }
+
+        return Compression.TryDecompress(
+            _header.Codec, _records.Span, Compression.MaxDecompressedBound, out _unpacked, out reason);
+    }
+
     private UnreadableRecordException Damaged(string problem) =>
         new(ErrorCode.CorruptMessage, position.Partition, Math.Max(NextOffset, _header.BaseOffset),
             Math.Max(NextOffset, _header.NextOffset), problem);
 
     /// <summary>Whether a batch holds nothing for applications: a marker, or records of an aborted transaction.</summary>
+    /// <remarks>Call it for each batch in order: it tracks which producers are inside an aborted transaction.</remarks>
     private bool IsHidden(ReadOnlySpan<byte> batch)
     {
         while (_aborted.TryPeek(out var transaction) && transaction.FirstOffset <= _header.LastOffset)

@@ -77,7 +77,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
         {
             if (changed.TryGetValue(position.Partition, out var before))
             {
-                (before.IsDropped, position.IsPaused) = (true, before.IsPaused);
+                position.IsPaused = before.IsPaused;
+                before.IsDropped = true;
             }
 
             changed[position.Partition] = position;
@@ -89,7 +90,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     {
         if (!before.IsDropped)
         {
-            (before.IsDropped, after.IsPaused) = (true, before.IsPaused);
+            after.IsPaused = before.IsPaused;
+            before.IsDropped = true;
             changed[after.Partition] = after;
         }
     });
@@ -168,22 +170,25 @@ internal sealed partial class Fetcher : IAsyncDisposable
     public void Done(FetchedRecords fetched)
     {
         bool hasCapacity;
-        Exception? due = null;
+        Exception? deferredError = null;
         lock (_lock)
         {
+            var wasAtLimit = fetched.Position.Waiting >= MaxWaiting;
+            fetched.Position.Waiting--;
+
             // Fetch only if a limit held this partition back. Otherwise its next fetch has already been sent.
-            hasCapacity = fetched.Position.Waiting-- >= MaxWaiting || fetched.Position.Stage != PositionStage.Known || _isFull;
+            hasCapacity = wasAtLimit || fetched.Position.Stage != PositionStage.Known || _isFull;
             if (fetched.Position.Waiting == 0)
             {
-                due = fetched.Position.ErrorAfterRecords;
+                deferredError = fetched.Position.ErrorAfterRecords;
                 fetched.Position.ErrorAfterRecords = null;
             }
         }
 
         fetched.Release();
-        if (due is not null)
+        if (deferredError is not null)
         {
-            Fail([fetched.Position], due);
+            Fail([fetched.Position], deferredError);
         }
 
         if (hasCapacity)
@@ -263,7 +268,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
         lock (_lock)
         {
             var waitingBytes = _fetched.Where(records => !records.Position.IsPaused).Sum(records => (long)records.Bytes);
-            _isFull = waitingBytes >= _options.MaxWaitingBytes || (waitingBytes > 0 && Memory is { IsShort: true });
+            var mustSaveMemory = waitingBytes > 0 && Memory is { IsShort: true };
+            _isFull = waitingBytes >= _options.MaxWaitingBytes || mustSaveMemory;
             if (_isFull || _stopping.IsCancellationRequested)
             {
                 return;
@@ -272,8 +278,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
             foreach (var (broker, positions) in Wanted())
             {
                 positions.ForEach(position => position.IsRequested = true);
-                positions.Sort((one, other) => one.Turn.CompareTo(other.Turn));
-                var isExtra = _inFlight.ContainsKey((broker, false));
+                positions.Sort((left, right) => left.Turn.CompareTo(right.Turn));
+                var isExtra = _inFlight.ContainsKey((broker, IsExtra: false));
                 _inFlight[(broker, isExtra)] = Task.Run(() => FetchAsync(broker, isExtra, positions));
             }
         }
@@ -302,12 +308,12 @@ internal sealed partial class Fetcher : IAsyncDisposable
             Volatile.Write(ref _positions, changed);
             for (var next = _fetched.First; next is not null;)
             {
-                var one = next;
+                var node = next;
                 next = next.Next;
-                if (one.Value.Position.IsDropped)
+                if (node.Value.Position.IsDropped)
                 {
-                    _fetched.Remove(one);
-                    one.Value.Release();
+                    _fetched.Remove(node);
+                    node.Value.Release();
                 }
             }
         }
@@ -321,24 +327,37 @@ internal sealed partial class Fetcher : IAsyncDisposable
     {
         var now = _cluster.Options.Time.GetTimestamp();
         var view = _cluster.View;
-        var wanted = new Dictionary<int, List<PartitionPosition>>();
-        HashSet<int> full = [];
+        var fetchable = new Dictionary<int, List<PartitionPosition>>();
+        HashSet<int> skippedBrokers = [];
         foreach (var position in _positions.Values)
         {
-            if (position.IsPaused || position.IsRequested || BrokerOf(position, view, now) is var broker && !CanSendTo(broker))
+            if (position.IsPaused || position.IsRequested)
             {
                 continue;
             }
 
-            if (position.Waiting >= MaxWaiting || (position.Waiting > 0 && position.Stage != PositionStage.Known))
+            var broker = BrokerOf(position, view, now);
+            if (!CanSendTo(broker))
+            {
+                continue;
+            }
+
+            var mustDrainBeforeReset = position.Waiting > 0 && position.Stage != PositionStage.Known;
+            if (position.Waiting >= MaxWaiting || mustDrainBeforeReset)
             {
                 // Skip the whole broker. A fetch without this partition could wait for records of other partitions, while the
                 // application waits for this one.
-                full.Add(broker);
+                skippedBrokers.Add(broker);
             }
             else if (position.PausedUntil <= now)
             {
-                (wanted.TryGetValue(broker, out var positions) ? positions : wanted[broker] = []).Add(position);
+                if (!fetchable.TryGetValue(broker, out var positions))
+                {
+                    positions = [];
+                    fetchable[broker] = positions;
+                }
+
+                positions.Add(position);
             }
             else
             {
@@ -346,16 +365,24 @@ internal sealed partial class Fetcher : IAsyncDisposable
             }
         }
 
-        foreach (var broker in full)
+        foreach (var broker in skippedBrokers)
         {
-            wanted.Remove(broker);
+            fetchable.Remove(broker);
         }
 
-        return wanted;
+        return fetchable;
     }
 
     /// <summary>A broker takes no request while an extra one is in flight. Pseudo brokers hold no request back, so they get no extra ones.</summary>
-    private bool CanSendTo(int broker) => !_inFlight.ContainsKey((broker, IsExtra: broker is not (Group or Nobody)));
+    private bool CanSendTo(int broker)
+    {
+        if (broker is Group or Nobody)
+        {
+            return !_inFlight.ContainsKey((broker, IsExtra: false));
+        }
+
+        return !_inFlight.ContainsKey((broker, IsExtra: true));
+    }
 
     private static int BrokerOf(PartitionPosition position, ClusterView view, long now)
     {
@@ -364,33 +391,40 @@ internal sealed partial class Fetcher : IAsyncDisposable
             return Group;
         }
 
-        return position.Stage == PositionStage.Known && position.Follower >= 0 && position.FollowerUntil > now
-            && view.Brokers.ContainsKey(position.Follower)
-            ? position.Follower
-            : view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(position.Partition.Partition)?.Leader ?? Nobody;
+        var hasPreferredReplica = position.Follower >= 0 && position.FollowerUntil > now;
+        if (position.Stage == PositionStage.Known && hasPreferredReplica && view.Brokers.ContainsKey(position.Follower))
+        {
+            return position.Follower;
+        }
+
+        var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
+        return topic?.Find(position.Partition.Partition)?.Leader ?? Nobody;
     }
 
     private async Task FetchAsync(int broker, bool isExtra, List<PartitionPosition> positions)
     {
-        var pause = TimeSpan.Zero;
+        var backoff = TimeSpan.Zero;
         try
         {
-            var needsView = broker == Nobody;
+            var needsMetadata = broker == Nobody;
             if (broker == Group)
             {
-                needsView = await _fetch.FindCommittedAsync(positions).ConfigureAwait(false);
+                needsMetadata = await _fetch.FindCommittedAsync(positions).ConfigureAwait(false);
             }
             else if (broker != Nobody)
             {
-                needsView = await _fetch.RequestAsync(broker, isExtra, positions).ConfigureAwait(false);
+                needsMetadata = await _fetch.RequestAsync(broker, isExtra, positions).ConfigureAwait(false);
             }
 
-            if (needsView || _cluster.IsStale)
+            if (needsMetadata || _cluster.IsStale)
             {
                 await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
             }
 
-            pause = needsView ? PauseOf(broker) : TimeSpan.Zero;
+            if (needsMetadata)
+            {
+                backoff = PauseOf(broker);
+            }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -398,7 +432,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
-            pause = PauseOf(broker);
+            backoff = PauseOf(broker);
             Failed(_logger, broker, e.Message);
             await RefreshQuietlyAsync().ConfigureAwait(false);
         }
@@ -408,33 +442,42 @@ internal sealed partial class Fetcher : IAsyncDisposable
             Fail(positions, e);
         }
 
-        OnResponse(broker, isExtra, positions, pause);
+        OnResponse(broker, isExtra, positions, backoff);
     }
 
     private TimeSpan PauseOf(int broker)
     {
         lock (_lock)
         {
-            return _cluster.Backoff.After(_attempts[broker] = _attempts.GetValueOrDefault(broker) + 1);
+            var attempts = _attempts.GetValueOrDefault(broker) + 1;
+            _attempts[broker] = attempts;
+            return _cluster.Backoff.After(attempts);
         }
     }
 
     private long After(TimeSpan pause) =>
         _cluster.Options.Time.GetTimestamp() + (long)(pause.TotalSeconds * _cluster.Options.Time.TimestampFrequency);
 
-    private void OnResponse(int broker, bool isExtra, List<PartitionPosition> positions, TimeSpan pause)
+    private void OnResponse(int broker, bool isExtra, List<PartitionPosition> positions, TimeSpan backoff)
     {
         lock (_lock)
         {
-            var until = pause > TimeSpan.Zero ? After(pause) : long.MinValue;
+            long? retryAt = backoff > TimeSpan.Zero ? After(backoff) : null;
             foreach (var position in positions)
             {
                 position.IsRequested = false;
-                position.PausedUntil = Math.Max(position.PausedUntil, until);
-                position.FailingSince = pause > TimeSpan.Zero ? Math.Min(position.FailingSince, until) : long.MaxValue;
+                if (retryAt is { } timestamp)
+                {
+                    position.PausedUntil = Math.Max(position.PausedUntil, timestamp);
+                    position.FailingSince = Math.Min(position.FailingSince, timestamp);
+                }
+                else
+                {
+                    position.FailingSince = long.MaxValue;
+                }
             }
 
-            if (pause == TimeSpan.Zero)
+            if (backoff == TimeSpan.Zero)
             {
                 _attempts.Remove(broker);
             }
@@ -462,10 +505,18 @@ internal sealed partial class Fetcher : IAsyncDisposable
         var time = _cluster.Options.Time;
         // Add a millisecond: timers count whole milliseconds, and if this one fired too early, no further timer would be set.
         var pause = time.GetElapsedTime(time.GetTimestamp(), timestamp) + TimeSpan.FromMilliseconds(1);
-        await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, time, CancellationToken.None).ConfigureAwait(false);
+        if (pause < TimeSpan.Zero)
+        {
+            pause = TimeSpan.Zero;
+        }
+
+        await Task.Delay(pause, time, CancellationToken.None).ConfigureAwait(false);
         lock (_lock)
         {
-            _againAt = _againAt == timestamp ? long.MaxValue : _againAt;
+            if (_againAt == timestamp)
+            {
+                _againAt = long.MaxValue;
+            }
         }
 
         Fetch();

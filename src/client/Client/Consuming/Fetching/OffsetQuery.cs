@@ -26,20 +26,33 @@ internal static class OffsetQuery
         {
             foreach (var topic in timestamps.Keys.Select(partition => partition.Topic).Distinct())
             {
-                _ = await cluster.TopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false)
-                    ?? throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' is deleted.");
+                var view = await cluster.TopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false);
+                if (view is null)
+                {
+                    throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' is deleted.");
+                }
             }
 
             ClientException? problem = null;
-            var open = timestamps.Where(timestamp => !found.ContainsKey(timestamp.Key));
-            foreach (var leader in open.GroupBy(
-                pair => cluster.View.Topics.GetValueOrDefault(pair.Key.Topic)?.Find(pair.Key.Partition)?.Leader ?? -1).ToList())
+            var pendingByLeader = timestamps
+                .Where(pair => !found.ContainsKey(pair.Key))
+                .GroupBy(pair => FindLeader(cluster.View, pair.Key))
+                .ToList();
+            foreach (var leader in pendingByLeader)
             {
                 try
                 {
-                    var responses = leader.Key < 0
-                        ? leader.ToDictionary(pair => pair.Key, _ => new QueriedOffset(ErrorCode.LeaderNotAvailable, -1, -1, -1))
-                        : await RequestAsync(cluster, leader.Key, leader.ToDictionary(), readCommitted, cancellation).ConfigureAwait(false);
+                    Dictionary<TopicPartition, QueriedOffset> responses;
+                    if (leader.Key < 0)
+                    {
+                        var noLeader = new QueriedOffset(ErrorCode.LeaderNotAvailable, -1, -1, -1);
+                        responses = leader.ToDictionary(pair => pair.Key, _ => noLeader);
+                    }
+                    else
+                    {
+                        responses = await RequestAsync(cluster, leader.Key, leader.ToDictionary(), readCommitted, cancellation).ConfigureAwait(false);
+                    }
+
                     foreach (var (partition, response) in responses)
                     {
                         if (response.Error == ErrorCode.None)
@@ -94,9 +107,18 @@ internal static class OffsetQuery
         };
         using var response = await cluster.RequestAsync<ListOffsetsResponse>(
             leader, ConnectionUse.Calls, ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
-        return response.Message.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition))).ToDictionary(
-            entry => new TopicPartition(entry.Name, entry.partition.PartitionIndex),
-            entry => new QueriedOffset(entry.partition.ErrorCode, entry.partition.Offset, entry.partition.Timestamp, entry.partition.LeaderEpoch));
+        var offsets = new Dictionary<TopicPartition, QueriedOffset>();
+        foreach (var topic in response.Message.Topics)
+        {
+            foreach (var result in topic.Partitions)
+            {
+                offsets.Add(
+                    new TopicPartition(topic.Name, result.PartitionIndex),
+                    new QueriedOffset(result.ErrorCode, result.Offset, result.Timestamp, result.LeaderEpoch));
+            }
+        }
+
+        return offsets;
     }
 
     /// <summary>Asks a leader for the end offset of the epoch in which each partition was last read (KIP-320).</summary>
@@ -125,8 +147,21 @@ internal static class OffsetQuery
         };
         using var response = await cluster.RequestAsync<OffsetForLeaderEpochResponse>(
             leader, ConnectionUse.Calls, ApiKey.OffsetForLeaderEpoch, request, cancellation).ConfigureAwait(false);
-        return response.Message.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Topic, partition))).ToDictionary(
-            entry => new TopicPartition(entry.Topic, entry.partition.Partition),
-            entry => new QueriedOffset(entry.partition.ErrorCode, entry.partition.EndOffset, -1, entry.partition.LeaderEpoch));
+        var endOffsets = new Dictionary<TopicPartition, QueriedOffset>();
+        foreach (var topic in response.Message.Topics)
+        {
+            foreach (var result in topic.Partitions)
+            {
+                endOffsets.Add(
+                    new TopicPartition(topic.Topic, result.Partition),
+                    new QueriedOffset(result.ErrorCode, result.EndOffset, Timestamp: -1, result.LeaderEpoch));
+            }
+        }
+
+        return endOffsets;
     }
+
+    /// <returns>-1 if no leader is known.</returns>
+    private static int FindLeader(ClusterView view, TopicPartition partition) =>
+        view.Topics.GetValueOrDefault(partition.Topic)?.Find(partition.Partition)?.Leader ?? -1;
 }

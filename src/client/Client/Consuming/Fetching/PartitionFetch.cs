@@ -20,8 +20,13 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> FindCommittedAsync(List<PartitionPosition> positions)
     {
-        var needsView = false;
-        var found = committed is null ? null : await committed([.. positions.Select(position => position.Partition)], stopping).ConfigureAwait(false);
+        var needsMetadata = false;
+        OffsetCommitter.Found? found = null;
+        if (committed is not null)
+        {
+            found = await committed([.. positions.Select(position => position.Partition)], stopping).ConfigureAwait(false);
+        }
+
         foreach (var position in positions)
         {
             if (found is not null && found.Offsets.TryGetValue(position.Partition, out var offset))
@@ -36,15 +41,15 @@ internal sealed partial class PartitionFetch(
             {
                 // The topic seemed deleted, so its offset was not requested. Do not reset: if the topic exists after all, it must resume
                 // at the committed offset.
-                needsView = true;
+                needsMetadata = true;
             }
             else
             {
-                Reset(position, null, null, $"No offset is committed for {position.Partition}");
+                Reset(position, offset: null, endOffset: null, $"No offset is committed for {position.Partition}");
             }
         }
 
-        return needsView;
+        return needsMetadata;
     }
 
     /// <param name="isExtra">Whether the broker has a regular fetch for other partitions in flight.</param>
@@ -56,11 +61,22 @@ internal sealed partial class PartitionFetch(
             return true;
         }
 
-        var needsView = await FindOffsetsAsync(
-            broker, [.. positions.Where(position => position.Stage == PositionStage.Timestamp)]).ConfigureAwait(false);
-        needsView |= await CheckEpochsAsync(broker, positions).ConfigureAwait(false);
-        var ready = positions.Where(position => position is { Stage: PositionStage.Known, IsDropped: false, PausedUntil: < long.MaxValue }).ToList();
-        return ready.Count > 0 && !needsView ? await FetchAsync(broker, isExtra, ready).ConfigureAwait(false) : needsView;
+        var withoutOffset = positions.FindAll(position => position.Stage == PositionStage.Timestamp);
+        var needsMetadata = await FindOffsetsAsync(broker, withoutOffset).ConfigureAwait(false);
+        needsMetadata |= await CheckEpochsAsync(broker, positions).ConfigureAwait(false);
+        if (needsMetadata)
+        {
+            return true;
+        }
+
+        var fetchable = positions.FindAll(
+            position => position is { Stage: PositionStage.Known, IsDropped: false, PausedUntil: < long.MaxValue });
+        if (fetchable.Count == 0)
+        {
+            return false;
+        }
+
+        return await FetchAsync(broker, isExtra, fetchable).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -108,24 +124,26 @@ internal sealed partial class PartitionFetch(
 
         MadeAgain(_logger, position.Partition);
         var first = PartitionPosition.InPlaceOf(position, new CommittedOffset(0));
-        (first.TopicId, first.FormerTopicId) = (id, position.TopicId);
+        first.TopicId = id;
+        first.FormerTopicId = position.TopicId;
         fetcher.Replace(position, first);
     }
 
-    private async Task<bool> FindOffsetsAsync(int broker, List<PartitionPosition> lost)
+    /// <returns>Whether newer metadata is needed.</returns>
+    private async Task<bool> FindOffsetsAsync(int broker, List<PartitionPosition> positions)
     {
-        var needsView = false;
-        var open = lost.ToDictionary(position => position.Partition, position => position.Timestamp);
-        while (open.Count > 0)
+        var needsMetadata = false;
+        var pending = positions.ToDictionary(position => position.Partition, position => position.Timestamp);
+        while (pending.Count > 0)
         {
-            var found = await OffsetQuery.RequestAsync(cluster, broker, open, options.ReadCommitted, stopping).ConfigureAwait(false);
-            open = [];
-            foreach (var position in lost.Where(position => found.ContainsKey(position.Partition)))
+            var found = await OffsetQuery.RequestAsync(cluster, broker, pending, options.ReadCommitted, stopping).ConfigureAwait(false);
+            pending = [];
+            foreach (var position in positions.Where(position => found.ContainsKey(position.Partition)))
             {
                 var response = found[position.Partition];
                 if (response.Error != ErrorCode.None)
                 {
-                    needsView |= Rejected(position, response.Error);
+                    needsMetadata |= Rejected(position, response.Error);
                 }
                 else if (response.Offset >= 0)
                 {
@@ -140,28 +158,29 @@ internal sealed partial class PartitionFetch(
                 else
                 {
                     // No record is at or after the timestamp, so start at the end of the log.
-                    open[position.Partition] = OffsetQuery.End;
+                    pending[position.Partition] = OffsetQuery.End;
                 }
             }
         }
 
-        return needsView;
+        return needsMetadata;
     }
 
     /// <summary>
     /// Detects log truncation (KIP-320). A new leader may lack records that were read from the old leader: its log then ends below this consumer's
     /// offset, or will get different records there.
     /// </summary>
+    /// <returns>Whether newer metadata is needed.</returns>
     private async Task<bool> CheckEpochsAsync(int broker, List<PartitionPosition> positions)
     {
         var view = cluster.View;
-        var doubtful = new Dictionary<TopicPartition, (int Last, int Current)>();
+        var epochsToValidate = new Dictionary<TopicPartition, (int Last, int Current)>();
         foreach (var position in positions.Where(position => position is { Stage: PositionStage.Known, Follower: < 0 }))
         {
             var current = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1;
             if (current > position.CheckedEpoch && position.FetchedEpoch >= 0 && position.FetchedEpoch < current)
             {
-                doubtful[position.Partition] = (position.FetchedEpoch, current);
+                epochsToValidate[position.Partition] = (position.FetchedEpoch, current);
             }
             else
             {
@@ -169,19 +188,19 @@ internal sealed partial class PartitionFetch(
             }
         }
 
-        if (doubtful.Count == 0)
+        if (epochsToValidate.Count == 0)
         {
             return false;
         }
 
-        var needsView = false;
-        var ends = await OffsetQuery.QueryEndsAsync(cluster, broker, doubtful, stopping).ConfigureAwait(false);
-        foreach (var position in positions.Where(position => doubtful.ContainsKey(position.Partition)))
+        var needsMetadata = false;
+        var ends = await OffsetQuery.QueryEndsAsync(cluster, broker, epochsToValidate, stopping).ConfigureAwait(false);
+        foreach (var position in positions.Where(position => epochsToValidate.ContainsKey(position.Partition)))
         {
             var end = ends.GetValueOrDefault(position.Partition, new QueriedOffset(ErrorCode.UnknownTopicOrPartition, -1, -1, -1));
             if (end.Error != ErrorCode.None)
             {
-                needsView |= Rejected(position, end.Error);
+                needsMetadata |= Rejected(position, end.Error);
             }
             else if (end.Offset < 0 || end.Offset < position.FetchOffset)
             {
@@ -189,11 +208,11 @@ internal sealed partial class PartitionFetch(
             }
             else
             {
-                position.CheckedEpoch = doubtful[position.Partition].Current;
+                position.CheckedEpoch = epochsToValidate[position.Partition].Current;
             }
         }
 
-        return needsView;
+        return needsMetadata;
     }
 
     private void Cut(PartitionPosition position, QueriedOffset end)
@@ -201,18 +220,23 @@ internal sealed partial class PartitionFetch(
         Truncated(_logger, position.Partition, position.FetchOffset, end.Offset);
         if (end.Offset < 0 || options.OffsetReset == OffsetReset.None)
         {
-            Reset(position, position.FetchOffset, end.Offset < 0 ? null : end.Offset,
+            long? endOffset = end.Offset < 0 ? null : end.Offset;
+            Reset(position, position.FetchOffset, endOffset,
                 $"The log of {position.Partition} was cut before offset {position.FetchOffset}");
+            return;
         }
-        else
+
+        var resumeAt = new CommittedOffset(end.Offset, LeaderEpoch: end.LeaderEpoch);
+        if (position.ReturnedOffset < end.Offset)
         {
-            // The application may not have reached the truncation point yet. The records up to that point are then fetched again.
-            fetcher.Replace(position, PartitionPosition.InPlaceOf(position, position.ReturnedOffset < end.Offset
-                ? new CommittedOffset(position.ReturnedOffset, LeaderEpoch: position.ReturnedEpoch)
-                : new CommittedOffset(end.Offset, LeaderEpoch: end.LeaderEpoch)));
+            // The application has not reached the truncation point yet, so the records up to it are fetched again.
+            resumeAt = new CommittedOffset(position.ReturnedOffset, LeaderEpoch: position.ReturnedEpoch);
         }
+
+        fetcher.Replace(position, PartitionPosition.InPlaceOf(position, resumeAt));
     }
 
+    /// <returns>Whether newer metadata is needed.</returns>
     private async Task<bool> FetchAsync(int broker, bool isExtra, List<PartitionPosition> positions)
     {
         // The view may have changed while offsets were looked up.
@@ -223,14 +247,7 @@ internal sealed partial class PartitionFetch(
         }
 
         var session = isExtra ? FetchSession.None() : _sessions.GetOrAdd(broker, _ => new FetchSession());
-        var request = new FetchRequest
-        {
-            MaxWaitMs = (int)(isExtra ? Math.Ceiling(options.MaxWait.TotalMilliseconds / ExtraFetchesPerWait) : options.MaxWait.TotalMilliseconds),
-            MinBytes = options.MinBytes,
-            MaxBytes = options.MaxBytes,
-            IsolationLevel = options.ReadCommitted ? (sbyte)1 : (sbyte)0,
-            RackId = options.Rack ?? "",
-        };
+        var request = CreateFetchRequest(isExtra);
         session.Fill(request, positions, view, options.MaxPartitionBytes);
         if (fetcher.Memory is { } memory)
         {
@@ -241,9 +258,12 @@ internal sealed partial class PartitionFetch(
         SharedResponse? response = null;
         try
         {
-            response = new SharedResponse(await cluster.RequestAsync<FetchResponse>(
-                broker, isExtra ? ConnectionUse.ExtraFetching : ConnectionUse.Fetching, ApiKey.Fetch, request, stopping,
-                cluster.Options.RequestTimeout + options.MaxWait, lane).ConfigureAwait(false), fetcher.Memory);
+            var use = isExtra ? ConnectionUse.ExtraFetching : ConnectionUse.Fetching;
+            var timeout = cluster.Options.RequestTimeout + options.MaxWait;
+            var received = await cluster
+                .RequestAsync<FetchResponse>(broker, use, ApiKey.Fetch, request, stopping, timeout, lane)
+                .ConfigureAwait(false);
+            response = new SharedResponse(received, fetcher.Memory);
         }
         catch
         {
@@ -260,12 +280,35 @@ internal sealed partial class PartitionFetch(
         try
         {
             session.OnResponse(response.Message.ErrorCode, response.Message.SessionId);
-            return response.Message.ErrorCode == ErrorCode.None ? Take(session, response, positions) : IsNews(response.Message.ErrorCode, broker);
+            if (response.Message.ErrorCode != ErrorCode.None)
+            {
+                return IsNews(response.Message.ErrorCode, broker);
+            }
+
+            return Take(session, response, positions);
         }
         finally
         {
             response.Release();
         }
+    }
+
+    private FetchRequest CreateFetchRequest(bool isExtra)
+    {
+        var maxWaitMs = options.MaxWait.TotalMilliseconds;
+        if (isExtra)
+        {
+            maxWaitMs = Math.Ceiling(maxWaitMs / ExtraFetchesPerWait);
+        }
+
+        return new FetchRequest
+        {
+            MaxWaitMs = (int)maxWaitMs,
+            MinBytes = options.MinBytes,
+            MaxBytes = options.MaxBytes,
+            IsolationLevel = options.ReadCommitted ? (sbyte)1 : (sbyte)0,
+            RackId = options.Rack ?? "",
+        };
     }
 
     /// <summary>
@@ -280,49 +323,50 @@ internal sealed partial class PartitionFetch(
 
     private bool Take(FetchSession session, SharedResponse response, List<PartitionPosition> positions)
     {
-        var needsView = false;
-        var asked = positions.ToDictionary(position => position.Partition);
+        var needsMetadata = false;
+        var requested = positions.ToDictionary(position => position.Partition);
         var hasProgress = false;
-        var cut = new List<(PartitionPosition Position, int Bytes)>();
+        var partialBatches = new List<(PartitionPosition Position, int Bytes)>();
         foreach (var topic in response.Message.Responses)
         {
             var name = session.TopicOf(topic);
             foreach (var partition in topic.Partitions)
             {
-                if (name is not null && asked.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
+                if (name is null || !requested.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
                 {
-                    session.SetEndOffset(position.Partition,
-                        partition.ErrorCode != ErrorCode.None ? -1 : options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark);
-                    needsView |= TakeState(position, partition);
-                    if (partition.ErrorCode != ErrorCode.None || partition.Records.IsEmpty)
-                    {
-                        continue;
-                    }
+                    continue;
+                }
 
-                    if (TryTakeRecords(position, partition, response))
-                    {
-                        hasProgress = true;
-                    }
-                    else if (IsCutBatch(partition.Records.Memory.Span))
-                    {
-                        cut.Add((position, partition.Records.Length));
-                    }
-                    else
-                    {
-                        FailWithoutBatch(position, partition.Records.Length);
-                    }
+                session.SetEndOffset(position.Partition, GetVisibleEndOffset(partition));
+                needsMetadata |= TakeState(position, partition);
+                if (partition.ErrorCode != ErrorCode.None || partition.Records.IsEmpty)
+                {
+                    continue;
+                }
+
+                if (TryTakeRecords(position, partition, response))
+                {
+                    hasProgress = true;
+                }
+                else if (IsCutBatch(partition.Records.Memory.Span))
+                {
+                    partialBatches.Add((position, partition.Records.Length));
+                }
+                else
+                {
+                    FailWithoutBatch(position, partition.Records.Length);
                 }
             }
         }
 
-        if (cut.Count > 0)
+        if (partialBatches.Count > 0)
         {
             // Some brokers cut a first batch that does not fit, and then move its partition to the end of the session as if it had been served.
             // A new session names such partitions first, and the first batch of a response is never cut (KIP-74).
             session.Restart();
             if (!hasProgress)
             {
-                FailWithoutBatch(cut[0].Position, cut[0].Bytes);
+                FailWithoutBatch(partialBatches[0].Position, partialBatches[0].Bytes);
             }
         }
 
@@ -331,12 +375,29 @@ internal sealed partial class PartitionFetch(
             position.EndOffset = session.EndOf(position.Partition);
         }
 
-        return needsView;
+        return needsMetadata;
     }
 
-    private static bool IsCutBatch(ReadOnlySpan<byte> bytes) =>
-        bytes.Length < RecordBatchHeader.Size
-        || (RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes > bytes.Length);
+    /// <returns>-1 if the partition has an error.</returns>
+    private long GetVisibleEndOffset(FetchResponse.PartitionData partition)
+    {
+        if (partition.ErrorCode != ErrorCode.None)
+        {
+            return -1;
+        }
+
+        return options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark;
+    }
+
+    private static bool IsCutBatch(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < RecordBatchHeader.Size)
+        {
+            return true;
+        }
+
+        return RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes > bytes.Length;
+    }
 
     private void FailWithoutBatch(PartitionPosition position, int bytes) => fetcher.FailAfterRecords(position, new UnreadableRecordException(
         ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, position.FetchOffset + 1,
@@ -359,7 +420,7 @@ internal sealed partial class PartitionFetch(
             return Rejected(position, partition.ErrorCode);
         }
 
-        position.EndOffset = options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark;
+        position.EndOffset = GetVisibleEndOffset(partition);
         if (partition.PreferredReadReplica >= 0)
         {
             fetcher.Locked(() =>
@@ -384,10 +445,9 @@ internal sealed partial class PartitionFetch(
         }
 
         response.Keep();
+        var aborted = options.ReadCommitted ? partition.AbortedTransactions : null;
         var fetched = new FetchedRecords(
-            position, batches, position.FetchOffset, options.ReadCommitted
-                ? partition.AbortedTransactions
-                : null, options.CheckCrcs, response.Release, fetcher.Memory);
+            position, batches, position.FetchOffset, aborted, options.CheckCrcs, response.Release, fetcher.Memory);
         if (!fetcher.TryAdd(fetched, next, epoch))
         {
             response.Release();
@@ -437,7 +497,7 @@ internal sealed partial class PartitionFetch(
             }
             else
             {
-                // Records that wait may be among those that the truncation has removed.
+                // Fail at once: the buffered records may be among those that the truncation has removed.
                 fetcher.Fail([position], error);
             }
         }

@@ -64,7 +64,7 @@ internal sealed class PartitionPosition
     /// <summary>The number of fetch responses that the application has not finished reading.</summary>
     public int Waiting { get; set; }
 
-    /// <summary>Thrown when the application has read the records that wait.</summary>
+    /// <summary>Thrown once the application has read the buffered records.</summary>
     public Exception? ErrorAfterRecords { get; set; }
 
     /// <summary>After an error, the partition is not fetched before this timestamp.</summary>
@@ -87,7 +87,21 @@ internal sealed class PartitionPosition
     public int ReturnedEpoch { get; set; } = -1;
 
     /// <summary>How many offsets lie between the next record to return and the end; null while one of them is unknown.</summary>
-    public long? Lag => (EndOffset, ReturnedOffset) is ( >= 0 and var end, >= 0 and var next) ? Math.Max(0, end - next) : null;
+    public long? Lag
+    {
+        get
+        {
+            // Read each offset once, because other threads change them.
+            var end = EndOffset;
+            var next = ReturnedOffset;
+            if (end < 0 || next < 0)
+            {
+                return null;
+            }
+
+            return Math.Max(0, end - next);
+        }
+    }
 
     /// <summary>The next offset that the application has not processed. It catches up when the application asks for more records.</summary>
     public long ProcessedOffset { get; private set; } = -1;

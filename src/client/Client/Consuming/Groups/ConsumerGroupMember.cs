@@ -12,7 +12,7 @@ namespace Milena.Client;
 /// other members have revoked. The member epoch identifies the assignment that it has reached.
 /// </remarks>
 internal sealed partial class ConsumerGroupMember(
-    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker pulse, Action notifyReader) : IGroupMember
+    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker polls, Action notifyReader) : IGroupMember
 {
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
@@ -74,12 +74,17 @@ internal sealed partial class ConsumerGroupMember(
             }
 
             // Drop topics that are no longer subscribed: the assignment may be older than the last subscription change.
-            return [.. (await target.ConfigureAwait(false)).Where(partition => topics.Contains(partition.Topic))];
+            var assignment = await target.ConfigureAwait(false);
+            return [.. assignment.Where(partition => topics.Contains(partition.Topic))];
         }
         catch
         {
             _mustJoin = true;
-            _target = _target.Task.IsFaulted ? NewTarget() : _target;
+            if (_target.Task.IsFaulted)
+            {
+                _target = NewTarget();
+            }
+
             throw;
         }
     }
@@ -99,7 +104,8 @@ internal sealed partial class ConsumerGroupMember(
     {
         await _leaving.CancelAsync().ConfigureAwait(false);
         await ((Task)_heartbeats).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await SendLeaveAsync(options.InstanceId is null ? LeaveEpoch : StaticLeaveEpoch, cancellation).ConfigureAwait(false);
+        var epoch = options.InstanceId is null ? LeaveEpoch : StaticLeaveEpoch;
+        await SendLeaveAsync(epoch, cancellation).ConfigureAwait(false);
     }
 
     private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> NewTarget() => new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -113,15 +119,16 @@ internal sealed partial class ConsumerGroupMember(
         var reported = default(SentState);
         var interval = TimeSpan.Zero;
         HashSet<(Guid Topic, int Partition)>? accepted = null;
-        var reads = pulse.Reads;
+        var reads = polls.Reads;
         var readAt = cluster.Options.Time.GetTimestamp();
-        for (var attempt = 0; !stopping.IsCancellationRequested;)
+        var attempt = 0;
+        while (!stopping.IsCancellationRequested)
         {
             try
             {
-                if (pulse.IsWaiting || Volatile.Read(ref pulse.Reads) != reads)
+                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != reads)
                 {
-                    reads = Volatile.Read(ref pulse.Reads);
+                    reads = Volatile.Read(ref polls.Reads);
                     readAt = cluster.Options.Time.GetTimestamp();
                 }
                 else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
@@ -134,9 +141,9 @@ internal sealed partial class ConsumerGroupMember(
                     return;
                 }
 
-                var now = new SentState(_topics, _owned);
+                var current = new SentState(_topics, _owned);
                 _mayBelong = true;
-                using var response = await coordinator.RequestAsync(ConnectionUse.Group, RequestOf(now, reported), stopping).ConfigureAwait(false);
+                using var response = await coordinator.RequestAsync(ConnectionUse.Group, RequestOf(current, reported), stopping).ConfigureAwait(false);
                 if (response.Message.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
                     MarkRemoved();
@@ -145,7 +152,7 @@ internal sealed partial class ConsumerGroupMember(
 
                 Check(response.Message);
                 _generation = new MemberGeneration(response.Message.MemberId ?? _id, response.Message.MemberEpoch);
-                reported = now;
+                reported = current;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.Message.HeartbeatIntervalMs);
                 var assigned = response.Message.Assignment?.TopicPartitions
@@ -168,7 +175,9 @@ internal sealed partial class ConsumerGroupMember(
                 // The coordinator may or may not have received the heartbeat, so send all fields again.
                 coordinator.Forget();
                 Retried(_logger, coordinator.Group, e.Message);
-                (reported, interval) = (default, cluster.Backoff.After(++attempt));
+                attempt++;
+                interval = cluster.Backoff.After(attempt);
+                reported = default;
             }
 
             await ((Task)_due.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -178,37 +187,60 @@ internal sealed partial class ConsumerGroupMember(
     private void Fail(Exception error)
     {
         MarkRemoved();
-        var advice = $"Leave {nameof(ConsumerOptions.GroupProtocol)} at {GroupProtocol.Classic}.";
-        _target.TrySetException(error is NotSupportedException
-            ? new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error)
-            : error);
+        if (error is NotSupportedException)
+        {
+            var advice = $"Leave {nameof(ConsumerOptions.GroupProtocol)} at {GroupProtocol.Classic}.";
+            error = new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error);
+        }
+
+        _target.TrySetException(error);
     }
 
     private readonly record struct SentState(IReadOnlyCollection<string>? Topics, IReadOnlyCollection<TopicPartition>? Owned);
 
-    private ConsumerGroupHeartbeatRequest RequestOf(SentState now, SentState before)
+    private ConsumerGroupHeartbeatRequest RequestOf(SentState current, SentState reported)
     {
-        var isFirst = before == default;
         var epoch = _generation.Generation < 0 ? JoinEpoch : _generation.Generation;
-        var owned = epoch == JoinEpoch ? [] : now.Owned!;
-        return new ConsumerGroupHeartbeatRequest
+        var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = coordinator.Group,
             MemberId = _id,
             MemberEpoch = epoch,
             InstanceId = options.InstanceId,
-            RackId = isFirst ? options.Rack : null,
-            RebalanceTimeoutMs = isFirst ? (int)options.MaxWork.TotalMilliseconds : -1,
-            SubscribedTopicNames = ReferenceEquals(now.Topics, before.Topics) ? null : [.. now.Topics!],
-            TopicPartitions = ReferenceEquals(now.Owned, before.Owned)
-                ? null
-                : [.. owned.GroupBy(partition => partition.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
-                {
-                    TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
-                    Partitions = [.. topic.Select(partition => partition.Partition)],
-                })],
+
+            // Null and -1 mean that a field is unchanged since the last heartbeat.
+            RackId = null,
+            RebalanceTimeoutMs = -1,
+            SubscribedTopicNames = null,
+            TopicPartitions = null,
         };
+
+        var isFullHeartbeat = reported == default;
+        if (isFullHeartbeat)
+        {
+            request.RackId = options.Rack;
+            request.RebalanceTimeoutMs = (int)options.MaxWork.TotalMilliseconds;
+        }
+
+        if (!ReferenceEquals(current.Topics, reported.Topics))
+        {
+            request.SubscribedTopicNames = [.. current.Topics!];
+        }
+
+        if (!ReferenceEquals(current.Owned, reported.Owned))
+        {
+            var owned = epoch == JoinEpoch ? [] : current.Owned!;
+            request.TopicPartitions = [.. owned.GroupBy(partition => partition.Topic).Select(ToOwnedTopic)];
+        }
+
+        return request;
     }
+
+    private ConsumerGroupHeartbeatRequest.TopicPartitionsStruct ToOwnedTopic(IGrouping<string, TopicPartition> topic) => new()
+    {
+        TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
+        Partitions = [.. topic.Select(partition => partition.Partition)],
+    };
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
     private async Task<bool> TryAcceptAsync(ConsumerGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
@@ -273,7 +305,8 @@ internal sealed partial class ConsumerGroupMember(
 
     private async Task SendLeaveAsync(int epoch, CancellationToken cancellation)
     {
-        if (!_mayBelong || (_generation == MemberGeneration.None && !coordinator.IsFound))
+        var hasNotReachedCoordinator = _generation == MemberGeneration.None && !coordinator.IsFound;
+        if (!_mayBelong || hasNotReachedCoordinator)
         {
             return;
         }

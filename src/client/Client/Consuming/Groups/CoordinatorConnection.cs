@@ -30,7 +30,7 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     /// <summary>Makes the next request look up the coordinator again.</summary>
     public void Forget() => _broker = Unknown;
 
-    /// <summary>Asks once.</summary>
+    /// <summary>Sends a request to the coordinator, without retries.</summary>
     /// <exception cref="ClientException">No broker reports a coordinator for the group.</exception>
     public async Task<Wire.Answer<T>> RequestAsync<T>(
         ConnectionUse use, IRequestMessage<T> request, CancellationToken cancellation, TimeSpan? timeout = null)
@@ -46,7 +46,8 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     public async Task<short> VersionOfAsync(ApiKey key, CancellationToken cancellation)
     {
         var broker = await LocateAsync(cancellation).ConfigureAwait(false);
-        return (await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false)).VersionOf(key);
+        var connection = await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false);
+        return connection.VersionOf(key);
     }
 
     /// <summary>
@@ -59,15 +60,28 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
         IRequestMessage<T> request, TimeSpan timeout, TimeSpan checkInterval, CancellationToken cancellation)
         where T : IResponseMessage
     {
-        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var pending = RequestAsync(ConnectionUse.Joining, request, giveUp.Token, timeout);
-        while (await Task.WhenAny(pending, Task.Delay(checkInterval, cluster.Options.Time, cancellation)).ConfigureAwait(false) != pending)
+        using var requestCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var pending = RequestAsync(ConnectionUse.Joining, request, requestCancellation.Token, timeout);
+        while (true)
         {
+            var nextCheck = Task.Delay(checkInterval, cluster.Options.Time, cancellation);
+            var completed = await Task.WhenAny(pending, nextCheck).ConfigureAwait(false);
+            if (completed == pending)
+            {
+                break;
+            }
+
             cancellation.ThrowIfCancellationRequested();
             var broker = _broker;
-            if (broker != Unknown && await TryFindAsync(cancellation).ConfigureAwait(false) is { } found && found != broker)
+            if (broker == Unknown)
             {
-                await giveUp.CancelAsync().ConfigureAwait(false);
+                continue;
+            }
+
+            var found = await TryFindAsync(cancellation).ConfigureAwait(false);
+            if (found is not null && found != broker)
+            {
+                await requestCancellation.CancelAsync().ConfigureAwait(false);
                 await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 throw new IOException($"Broker {found} coordinates the group now, not {broker}.");
             }
@@ -111,7 +125,9 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
             return known;
         }
 
-        return _broker = await FindAsync(cancellation).ConfigureAwait(false);
+        var found = await FindAsync(cancellation).ConfigureAwait(false);
+        _broker = found;
+        return found;
     }
 
     private async Task<int?> TryFindAsync(CancellationToken cancellation)

@@ -11,12 +11,12 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
     private volatile Dictionary<string, int>? _shared;
 
     /// <summary>Whether a topic's partition count has changed since the last assignment. False if this member is not the leader.</summary>
-    public bool MustShareAgain => _shared is { } shared && shared.Any(topic => CountOf(topic.Key) is { } count && count != topic.Value);
+    public bool NeedsReassignment => _shared is { } counts && counts.Any(HasPartitionCountChanged);
 
     /// <summary>Call it when another member is the leader.</summary>
     public void Resign() => _shared = null;
 
-    /// <returns>The bytes for each member.</returns>
+    /// <returns>The encoded assignment of each member.</returns>
     public async Task<List<SyncGroupRequest.SyncGroupRequestAssignment>> AssignAsync(JoinGroupResponse joined, CancellationToken cancellation)
     {
         var members = joined.Members.Select(SubscriptionOf).ToList();
@@ -32,11 +32,11 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
         var assignor = options.Assignors.FirstOrDefault(assignor => assignor.Name == joined.ProtocolName)
             ?? throw new NotSupportedException($"The group has chosen the assignor '{joined.ProtocolName}', which this client did not offer.");
         await assignor.PrepareAsync(topics).ConfigureAwait(false);
-        var shares = assignor.Assign(members, topics);
+        var assignments = assignor.Assign(members, topics);
         _shared = names.ToDictionary(name => name, name => view.Topics.GetValueOrDefault(name)?.Partitions.Length ?? 0);
         Shared(_logger, assignor.Name, topics.Values.Sum(topic => topic.Partitions), members.Count);
-        return [.. shares.Select(
-            share => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = share.Key, Assignment = GroupMessages.Assignment(share.Value) })];
+        return [.. assignments.Select(
+            assignment => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = assignment.Key, Assignment = GroupMessages.Assignment(assignment.Value) })];
     }
 
     /// <summary>
@@ -56,17 +56,31 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
         }
     }
 
-    /// <returns>Null if the cluster does not say for the moment.</returns>
-    private int? CountOf(string topic) =>
-        cluster.View.Topics.TryGetValue(topic, out var found)
-            ? found.Partitions.Length
-            : cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition ? 0 : null;
+    private bool HasPartitionCountChanged(KeyValuePair<string, int> assigned) =>
+        CountOf(assigned.Key) is { } count && count != assigned.Value;
+
+    /// <returns>0 if the topic does not exist; null if its metadata is unavailable.</returns>
+    private int? CountOf(string topic)
+    {
+        if (cluster.View.Topics.TryGetValue(topic, out var found))
+        {
+            return found.Partitions.Length;
+        }
+
+        var isMissing = cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition;
+        return isMissing ? 0 : null;
+    }
 
     private static AssignableTopic TopicOf(TopicView topic, ClusterView view) => new(topic.Partitions.Length)
     {
-        Racks = [.. topic.Partitions.Select(
-            partition => (partition.Replicas ?? []).Select(broker => view.Brokers.GetValueOrDefault(broker)?.Rack).OfType<string>().ToHashSet())],
+        Racks = [.. topic.Partitions.Select(partition => GetReplicaRacks(partition, view))],
     };
+
+    private static HashSet<string> GetReplicaRacks(PartitionView partition, ClusterView view)
+    {
+        var replicas = partition.Replicas ?? [];
+        return replicas.Select(broker => view.Brokers.GetValueOrDefault(broker)?.Rack).OfType<string>().ToHashSet();
+    }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Assignor} shares {Partitions} partitions out among {Members} members")]
     private static partial void Shared(ILogger logger, string assignor, int partitions, int members);

@@ -33,7 +33,7 @@ internal sealed class PollTracker
 /// partitions that it keeps, and heartbeats are sent while the application processes a record.
 /// </remarks>
 internal sealed partial class GroupMember(
-    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker pulse, Action news)
+    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker polls, Action notifyReader)
     : IGroupMember
 {
     private static readonly TimeSpan MaxHeartbeat = TimeSpan.FromSeconds(10);
@@ -54,7 +54,7 @@ internal sealed partial class GroupMember(
 
     public bool IsCooperative { get; } = options.Assignors.All(assignor => assignor.IsCooperative);
 
-    public bool MustJoin => _mustJoin || _leader.MustShareAgain;
+    public bool MustJoin => _mustJoin || _leader.NeedsReassignment;
 
     public bool IsLost => _isLost;
 
@@ -143,16 +143,16 @@ internal sealed partial class GroupMember(
 
     private async Task SendLeaveAsync(string reason, CancellationToken cancellation)
     {
-        var place = _generation;
+        var member = _generation;
         _generation = MemberGeneration.None;
-        if (place.MemberId.Length == 0 || options.InstanceId is not null)
+        if (member.MemberId.Length == 0 || options.InstanceId is not null)
         {
             return;
         }
 
         try
         {
-            var request = new LeaveGroupRequest { GroupId = coordinator.Group, Members = [new() { MemberId = place.MemberId, Reason = reason }] };
+            var request = new LeaveGroupRequest { GroupId = coordinator.Group, Members = [new() { MemberId = member.MemberId, Reason = reason }] };
             using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException or OperationCanceledException or ObjectDisposedException)
@@ -165,39 +165,22 @@ internal sealed partial class GroupMember(
     /// <returns>Null if the member must join again at once.</returns>
     private async Task<List<TopicPartition>?> TryJoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
-        var (memberId, generation) = _generation;
-        var request = new JoinGroupRequest
-        {
-            GroupId = coordinator.Group,
-            SessionTimeoutMs = (int)options.SessionTimeout.TotalMilliseconds,
-            RebalanceTimeoutMs = (int)options.MaxWork.TotalMilliseconds,
-            MemberId = memberId,
-            GroupInstanceId = options.InstanceId,
-            ProtocolType = GroupMessages.ProtocolType,
-            Protocols =
-            [
-                .. options.Assignors.Select(assignor => new JoinGroupRequest.JoinGroupRequestProtocol
-                {
-                    Name = assignor.Name,
-                    Metadata = GroupMessages.Subscription(
-                        topics, assignor.UserData(_assigned?.Partitions, _assigned?.Generation ?? -1), owned, generation, options.Rack),
-                }),
-            ],
-        };
-        var hasName = memberId.Length > 0 || options.InstanceId is not null;
-        using var joined =
-            await (hasName ? RequestAsync(request, _leaving.Token) : RequestNameAsync(request))
-                .ConfigureAwait(false);
+        var request = CreateJoinRequest(topics, owned);
+        using var joined = await SendJoinAsync(request).ConfigureAwait(false);
         if (!Accept(joined.Message.ErrorCode, joined.Message.MemberId))
         {
             return null;
         }
 
         _generation = new MemberGeneration(joined.Message.MemberId, joined.Message.GenerationId);
-        // A static member that returns as the leader must skip the assignment, which is unchanged. It still computes one, to watch the topics again.
-        var leads = joined.Message.Leader == joined.Message.MemberId;
-        var shares = leads ? await _leader.AssignAsync(joined.Message, _leaving.Token).ConfigureAwait(false) : [];
-        if (!leads)
+        List<SyncGroupRequest.SyncGroupRequestAssignment> assignments = [];
+        if (joined.Message.Leader == joined.Message.MemberId)
+        {
+            // A static member that returns as the leader must skip the assignment, which is unchanged. It still
+            // computes one, to watch the topics again.
+            assignments = await _leader.AssignAsync(joined.Message, _leaving.Token).ConfigureAwait(false);
+        }
+        else
         {
             _leader.Resign();
         }
@@ -210,10 +193,48 @@ internal sealed partial class GroupMember(
             GroupInstanceId = options.InstanceId,
             ProtocolType = GroupMessages.ProtocolType,
             ProtocolName = joined.Message.ProtocolName,
-            Assignments = joined.Message.SkipAssignment ? [] : shares,
+            Assignments = joined.Message.SkipAssignment ? [] : assignments,
         };
         using var synced = await RequestAsync(sync, _leaving.Token).ConfigureAwait(false);
-        return Accept(synced.Message.ErrorCode, _generation.MemberId) ? GroupMessages.PartitionsOf(synced.Message.Assignment) : null;
+        if (!Accept(synced.Message.ErrorCode, _generation.MemberId))
+        {
+            return null;
+        }
+
+        return GroupMessages.PartitionsOf(synced.Message.Assignment);
+    }
+
+    private JoinGroupRequest CreateJoinRequest(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    {
+        var (memberId, generation) = _generation;
+        var protocols = new List<JoinGroupRequest.JoinGroupRequestProtocol>();
+        foreach (var assignor in options.Assignors)
+        {
+            var userData = assignor.UserData(_assigned?.Partitions, _assigned?.Generation ?? -1);
+            var subscription = GroupMessages.Subscription(topics, userData, owned, generation, options.Rack);
+            protocols.Add(new() { Name = assignor.Name, Metadata = subscription });
+        }
+
+        return new JoinGroupRequest
+        {
+            GroupId = coordinator.Group,
+            SessionTimeoutMs = (int)options.SessionTimeout.TotalMilliseconds,
+            RebalanceTimeoutMs = (int)options.MaxWork.TotalMilliseconds,
+            MemberId = memberId,
+            GroupInstanceId = options.InstanceId,
+            ProtocolType = GroupMessages.ProtocolType,
+            Protocols = protocols,
+        };
+    }
+
+    private Task<Wire.Answer<JoinGroupResponse>> SendJoinAsync(JoinGroupRequest request)
+    {
+        if (request.MemberId.Length == 0 && options.InstanceId is null)
+        {
+            return RequestNameAsync(request);
+        }
+
+        return RequestAsync(request, _leaving.Token);
     }
 
     /// <summary>
@@ -223,10 +244,15 @@ internal sealed partial class GroupMember(
     private async Task<Wire.Answer<JoinGroupResponse>> RequestNameAsync(JoinGroupRequest request)
     {
         _leaving.Token.ThrowIfCancellationRequested();
-        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-        await using var leaving = _leaving.Token.Register(
-            () => giveUp.CancelAfter(coordinator.IsFound ? CoordinatorConnection.ResponseTimeout : TimeSpan.Zero)).ConfigureAwait(false);
-        return await RequestAsync(request, giveUp.Token).ConfigureAwait(false);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
+        await using var leaving = _leaving.Token.Register(StartTimeout).ConfigureAwait(false);
+        return await RequestAsync(request, timeout.Token).ConfigureAwait(false);
+
+        void StartTimeout()
+        {
+            var gracePeriod = coordinator.IsFound ? CoordinatorConnection.ResponseTimeout : TimeSpan.Zero;
+            timeout.CancelAfter(gracePeriod);
+        }
     }
 
     private Task<Wire.Answer<T>> RequestAsync<T>(IRequestMessage<T> request, CancellationToken cancellation)
@@ -257,30 +283,30 @@ internal sealed partial class GroupMember(
         }
     }
 
-    private Task HeartbeatLoopAsync(MemberGeneration place, CancellationToken stopping)
+    private Task HeartbeatLoopAsync(MemberGeneration member, CancellationToken stopping)
     {
-        var reads = pulse.Reads;
+        var reads = polls.Reads;
         var readAt = cluster.Options.Time.GetTimestamp();
         var pause = options.HeartbeatInterval;
-        var retry = cluster.Options.RetryBackoffMax < pause ? cluster.Options.RetryBackoffMax : pause;
+        var retryBackoff = Min(cluster.Options.RetryBackoffMax, pause);
         // Retry after every error, because the session expires without heartbeats.
-        return SupervisedLoop.Restarts(Retry).WithBackoff(retry, retry, cluster.Options.Time).RunAsync(RepeatAsync, stopping);
+        return SupervisedLoop.Restarts(OnHeartbeatFailed).WithBackoff(retryBackoff, retryBackoff, cluster.Options.Time).RunAsync(SendHeartbeatsAsync, stopping);
 
-        void Retry(Exception error, TimeSpan _)
+        void OnHeartbeatFailed(Exception error, TimeSpan _)
         {
             pause = TimeSpan.Zero;
             coordinator.Forget();
             Retried(_logger, coordinator.Group, error.Message);
         }
 
-        async Task RepeatAsync()
+        async Task SendHeartbeatsAsync()
         {
             while (true)
             {
                 await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(false);
-                if (pulse.IsWaiting || Volatile.Read(ref pulse.Reads) != reads)
+                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != reads)
                 {
-                    reads = Volatile.Read(ref pulse.Reads);
+                    reads = Volatile.Read(ref polls.Reads);
                     readAt = cluster.Options.Time.GetTimestamp();
                 }
                 else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
@@ -294,11 +320,11 @@ internal sealed partial class GroupMember(
                 var request = new HeartbeatRequest
                 {
                     GroupId = coordinator.Group,
-                    GenerationId = place.Generation,
-                    MemberId = place.MemberId,
+                    GenerationId = member.Generation,
+                    MemberId = member.MemberId,
                     GroupInstanceId = options.InstanceId
                 };
-                var timeout = cluster.Options.RequestTimeout < MaxHeartbeat ? cluster.Options.RequestTimeout : MaxHeartbeat;
+                var timeout = Min(cluster.Options.RequestTimeout, MaxHeartbeat);
                 using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping, timeout).ConfigureAwait(false);
                 if (!IsAlive(response.Message.ErrorCode))
                 {
@@ -311,6 +337,9 @@ internal sealed partial class GroupMember(
         }
     }
 
+    private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
+
+    /// <returns>Whether the member still belongs to the group.</returns>
     private bool IsAlive(ErrorCode code)
     {
         switch (code)
@@ -320,7 +349,7 @@ internal sealed partial class GroupMember(
             case ErrorCode.RebalanceInProgress:
                 // Heartbeats continue until the reader has finished its current record and joins.
                 _mustJoin = true;
-                news();
+                notifyReader();
                 return true;
             case ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration:
                 return false;
@@ -338,7 +367,7 @@ internal sealed partial class GroupMember(
         _generation = MemberGeneration.None;
         _isLost = true;
         _mustJoin = true;
-        news();
+        notifyReader();
     }
 
     private void Fence() => _fenced = new ClientException(
@@ -347,11 +376,11 @@ internal sealed partial class GroupMember(
 
     private async Task StopHeartbeatsAsync()
     {
-        if (_heartbeatStop is { } beating)
+        if (_heartbeatStop is { } heartbeatStop)
         {
-            await beating.CancelAsync().ConfigureAwait(false);
+            await heartbeatStop.CancelAsync().ConfigureAwait(false);
             await _heartbeats.ConfigureAwait(false);
-            beating.Dispose();
+            heartbeatStop.Dispose();
             _heartbeatStop = null;
         }
     }

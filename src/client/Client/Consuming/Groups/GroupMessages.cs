@@ -14,7 +14,7 @@ internal static class GroupMessages
     public const string ProtocolType = "consumer";
     private const short Version = 3;
 
-    /// <param name="owned">What the member reads still.</param>
+    /// <param name="owned">The partitions that the member still owns.</param>
     public static byte[] Subscription(
         IEnumerable<string> topics, byte[]? userData, IEnumerable<TopicPartition> owned, int generation, string? rack) =>
         Encode(new ConsumerProtocolSubscription
@@ -34,25 +34,25 @@ internal static class GroupMessages
             RackId = rack,
         });
 
-    /// <exception cref="InvalidDataException">Another member sent something else.</exception>
+    /// <exception cref="InvalidDataException">The subscription is malformed.</exception>
     public static MemberSubscription SubscriptionOf(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
     {
         // Some libraries claim a newer version and leave its fields out. Version 0 is a prefix of all others.
-        if (!TryRead(subscription, VersionOf(subscription), out var read) && !TryRead(subscription, 0, out read))
+        if (!TryRead(subscription, VersionOf(subscription), out var decoded) && !TryRead(subscription, 0, out decoded))
         {
             throw new InvalidDataException("A member's subscription cannot be read.");
         }
 
-        return new MemberSubscription(memberId, read.Topics)
+        return new MemberSubscription(memberId, decoded.Topics)
         {
             InstanceId = instanceId,
-            Rack = read.RackId,
-            UserData = read.UserData,
+            Rack = decoded.RackId,
+            UserData = decoded.UserData,
             Owned =
             [
-                .. read.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+                .. decoded.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
             ],
-            Generation = read.GenerationId,
+            Generation = decoded.GenerationId,
         };
     }
 
@@ -69,7 +69,7 @@ internal static class GroupMessages
         ],
     });
 
-    /// <exception cref="InvalidDataException">The group's leader sent something else.</exception>
+    /// <exception cref="InvalidDataException">The assignment is malformed.</exception>
     public static List<TopicPartition> PartitionsOf(ReadOnlyMemory<byte> assignment)
     {
         if (assignment.IsEmpty)
@@ -79,18 +79,18 @@ internal static class GroupMessages
 
         var version = VersionOf(assignment);
         var reader = new ProtocolReader(assignment[sizeof(short)..]);
-        if (!ConsumerProtocolAssignment.TryRead(ref reader, Math.Min(version, Version), out var read))
+        if (!ConsumerProtocolAssignment.TryRead(ref reader, Math.Min(version, Version), out var decoded))
         {
             throw new InvalidDataException("The assignment of the group's leader cannot be read.");
         }
 
-        return [.. read.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))];
+        return [.. decoded.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))];
     }
 
-    private static bool TryRead(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? read)
+    private static bool TryRead(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? decoded)
     {
         var reader = new ProtocolReader(subscription[sizeof(short)..]);
-        return ConsumerProtocolSubscription.TryRead(ref reader, Math.Min(version, Version), out read);
+        return ConsumerProtocolSubscription.TryRead(ref reader, Math.Min(version, Version), out decoded);
     }
 
     private static short VersionOf(ReadOnlyMemory<byte> bytes)
