@@ -6,8 +6,8 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Client;
 
-/// <summary>Plain JSON where the application gives no options: a type's properties, or its public fields if it has none, as a tuple.</summary>
-/// <remarks>Fields beside properties stay out. With them, keys would get other bytes and no longer find the state that is stored for them.</remarks>
+/// <summary>The default JSON options. They write a type's properties; for a type without any, such as a tuple, its public fields.</summary>
+/// <remarks>Fields of a type that has properties are omitted. Including them would change serialized keys, which would then miss their stored state.</remarks>
 [RequiresUnreferencedCode("System.Text.Json reflects on the type.")]
 [RequiresDynamicCode("System.Text.Json reflects on the type.")]
 internal static class DefaultJson

@@ -30,11 +30,11 @@ public interface IRecordSerde<T> : ISerde<T>
     /// <exception cref="FormatException">The bytes are not a value of this type. Other exception types are allowed too.</exception>
     T Read(ReadOnlySpan<byte> bytes, RecordPart part);
 
-    void ISerde<T>.Write(T value, IBufferWriter<byte> destination) => throw NoRecord();
+    void ISerde<T>.Write(T value, IBufferWriter<byte> destination) => throw CreateRecordRequiredError();
 
-    T ISerde<T>.Read(ReadOnlySpan<byte> bytes) => throw NoRecord();
+    T ISerde<T>.Read(ReadOnlySpan<byte> bytes) => throw CreateRecordRequiredError();
 
-    private NotSupportedException NoRecord() =>
+    private NotSupportedException CreateRecordRequiredError() =>
         new($"{GetType().Name} has to know the record that a key or value belongs to: call the methods that are given a {nameof(RecordPart)}.");
 }
 
@@ -64,14 +64,14 @@ public struct RecordPart(string topic, bool isKey, IReadOnlyList<KeyValuePair<st
         return null;
     }
 
-    /// <summary>Gives the record that is written a header in place of those with its name.</summary>
+    /// <summary>Sets a header of the record that is written, replacing all headers with this name.</summary>
     public void SetHeader(string name, byte[]? value)
     {
         RemoveHeader(name);
         Headers = [.. Headers, new(name, value)];
     }
 
-    /// <summary>Takes all headers of a name away from the record that is written.</summary>
+    /// <summary>Removes all headers with this name from the record that is written.</summary>
     public void RemoveHeader(string name)
     {
         for (var i = 0; i < Headers.Count; i++)
@@ -91,14 +91,14 @@ internal static class Preparation
     /// <returns>Null when writing can begin.</returns>
     public static Task? OfWriting<T>(T? value, ISerde<T> serde, RecordPart part, CancellationToken cancellation)
     {
-        if (value is null || serde is not IRecordSerde<T> preparing)
+        if (value is null || serde is not IRecordSerde<T> recordSerde)
         {
             return null;
         }
 
         try
         {
-            return Pending(preparing.PrepareToWriteAsync(value, part, cancellation));
+            return Pending(recordSerde.PrepareToWriteAsync(value, part, cancellation));
         }
         catch (Exception e)
         {
@@ -121,7 +121,15 @@ internal static class Preparation
     }
 
     /// <returns>Null when there is nothing to wait for.</returns>
-    public static Task? Both(Task? key, Task? value) => key is not null && value is not null ? Task.WhenAll(key, value) : key ?? value;
+    public static Task? Both(Task? key, Task? value)
+    {
+        if (key is not null && value is not null)
+        {
+            return Task.WhenAll(key, value);
+        }
+
+        return key ?? value;
+    }
 
     private static Task? Pending(ValueTask preparing)
     {

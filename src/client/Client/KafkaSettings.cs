@@ -27,11 +27,7 @@ internal static class KafkaSettings
 
     public static readonly Dictionary<string, Func<ProducerOptions, string, ProducerOptions>> OfProducer = new()
     {
-        ["acks"] = (options, text) =>
-        {
-            var acks = text == "all" ? (short)-1 : short.Parse(text, CultureInfo.InvariantCulture);
-            return options with { Acks = acks, Idempotent = options.Idempotent && acks == -1 };
-        },
+        ["acks"] = ApplyAcks,
         ["enable.idempotence"] = (options, text) => options with { Idempotent = bool.Parse(text) },
         ["max.in.flight.requests.per.connection"] = (options, text) =>
             options with { MaxInFlight = Number(text), Idempotent = options.Idempotent && Number(text) <= MaxInFlight },
@@ -42,13 +38,10 @@ internal static class KafkaSettings
         ["delivery.timeout.ms"] = (options, text) => options with { DeliveryTimeout = Time(text) },
         ["transaction.timeout.ms"] = (options, text) => options with { TransactionTimeout = Time(text) },
         ["compression.type"] = (options, text) => options with { Compression = Name<CompressionCodec>(text) },
-        ["compression.gzip.level"] = (options, text) =>
-            options.Compression == CompressionCodec.Gzip ? options with { CompressionLevel = Number(text) } : options,
-        ["compression.lz4.level"] = (options, text) =>
-            options.Compression == CompressionCodec.Lz4 ? options with { CompressionLevel = Number(text) } : options,
-        ["compression.zstd.level"] = (options, text) =>
-            options.Compression == CompressionCodec.Zstd ? options with { CompressionLevel = Number(text) } : options,
-        ["partitioner.ignore.keys"] = (options, text) => bool.Parse(text) ? options with { Partitioner = Partitioners.Random } : options,
+        ["compression.gzip.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Gzip, text),
+        ["compression.lz4.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Lz4, text),
+        ["compression.zstd.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Zstd, text),
+        ["partitioner.ignore.keys"] = ApplyIgnoreKeys,
     };
 
     public static readonly Dictionary<string, Func<ConsumerOptions, string, ConsumerOptions>> OfConsumer = new()
@@ -56,7 +49,8 @@ internal static class KafkaSettings
         // The group is no option. Callers read it themselves.
         ["group.id"] = (options, _) => options,
         ["auto.offset.reset"] = (options, text) => options with { OffsetReset = Reset(text) },
-        ["isolation.level"] = (options, text) => options with { ReadCommitted = Choice(text, "read_uncommitted", "read_committed") == 1 },
+        ["isolation.level"] = (options, text) =>
+            options with { ReadCommitted = Choice(text, "read_uncommitted", "read_committed") == "read_committed" },
         ["group.protocol"] = (options, text) => options with { GroupProtocol = Name<GroupProtocol>(text) },
         ["partition.assignment.strategy"] = (options, text) =>
             options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AssignorOf)] },
@@ -72,6 +66,26 @@ internal static class KafkaSettings
         ["max.partition.fetch.bytes"] = (options, text) => options with { MaxPartitionBytes = Number(text) },
         ["check.crcs"] = (options, text) => options with { CheckCrcs = bool.Parse(text) },
     };
+
+    private static ProducerOptions ApplyAcks(ProducerOptions options, string text)
+    {
+        const short allReplicas = -1;
+        var acks = text == "all" ? allReplicas : short.Parse(text, CultureInfo.InvariantCulture);
+        return options with { Acks = acks, Idempotent = options.Idempotent && acks == allReplicas };
+    }
+
+    private static ProducerOptions ApplyCompressionLevel(ProducerOptions options, CompressionCodec codec, string text)
+    {
+        if (options.Compression != codec)
+        {
+            return options;
+        }
+
+        return options with { CompressionLevel = Number(text) };
+    }
+
+    private static ProducerOptions ApplyIgnoreKeys(ProducerOptions options, string text) =>
+        bool.Parse(text) ? options with { Partitioner = Partitioners.Random } : options;
 
     private static int Number(string text) => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
@@ -98,7 +112,8 @@ internal static class KafkaSettings
         return Enum.Parse<T>(text, ignoreCase: true);
     }
 
-    private static int Choice(string text, params string[] choices)
+    /// <returns>The choice that equals the text, ignoring case.</returns>
+    private static string Choice(string text, params string[] choices)
     {
         var index = Array.FindIndex(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase));
         if (index < 0)
@@ -106,26 +121,41 @@ internal static class KafkaSettings
             throw new FormatException($"It must be one of {string.Join(", ", choices)}.");
         }
 
-        return index;
+        return choices[index];
     }
 
     private static OffsetReset Reset(string text)
     {
         const string ByDuration = "by_duration:";
-        return text.StartsWith(ByDuration, StringComparison.OrdinalIgnoreCase)
-            ? OffsetReset.ByDuration(XmlConvert.ToTimeSpan(text[ByDuration.Length..]))
-            : Choice(text, "earliest", "latest", "none") switch { 0 => OffsetReset.Earliest, 1 => OffsetReset.Latest, _ => OffsetReset.None };
+        if (text.StartsWith(ByDuration, StringComparison.OrdinalIgnoreCase))
+        {
+            return OffsetReset.ByDuration(XmlConvert.ToTimeSpan(text[ByDuration.Length..]));
+        }
+
+        return Choice(text, "earliest", "latest", "none") switch
+        {
+            "earliest" => OffsetReset.Earliest,
+            "latest" => OffsetReset.Latest,
+            _ => OffsetReset.None,
+        };
     }
 
     /// <param name="text">A class of the Java client, or the strategy's own name.</param>
     private static Assignor AssignorOf(string text)
     {
         Assignor[] all = [Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky];
-        var name = text[(text.LastIndexOf('.') + 1)..].Replace("Assignor", "", StringComparison.Ordinal);
-        return Array.Find(
-            all,
-            assignor => assignor.Name.Replace("-", "", StringComparison.Ordinal)
-                .Equals(name.Replace("-", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase))
-            ?? throw new FormatException($"It must be one of {string.Join(", ", all.Select(assignor => assignor.Name))}.");
+        var unqualifiedName = text[(text.LastIndexOf('.') + 1)..];
+        var name = RemoveHyphens(unqualifiedName.Replace("Assignor", "", StringComparison.Ordinal));
+        foreach (var assignor in all)
+        {
+            if (RemoveHyphens(assignor.Name).Equals(name, StringComparison.OrdinalIgnoreCase))
+            {
+                return assignor;
+            }
+        }
+
+        throw new FormatException($"It must be one of {string.Join(", ", all.Select(assignor => assignor.Name))}.");
     }
+
+    private static string RemoveHyphens(string text) => text.Replace("-", "", StringComparison.Ordinal);
 }

@@ -39,7 +39,7 @@ public readonly record struct OffsetReset
     /// <summary>The name of the choice, with its duration if it has one.</summary>
     public override string ToString() => _kind == Kind.ByDuration ? $"{_kind}({_age})" : _kind.ToString();
 
-    /// <summary>What to ask a leader for; null for <see cref="None"/>.</summary>
+    /// <summary>The timestamp for a ListOffsets request; null for <see cref="None"/>.</summary>
     internal long? TimestampAt(DateTimeOffset now) => _kind switch
     {
         Kind.Earliest => OffsetQuery.Start,

@@ -37,8 +37,15 @@ internal sealed class Rebalancer(
 
     private IReadOnlyCollection<TopicPartition> Owned => [.. fetcher.Positions.Select(position => position.Partition)];
 
-    public PartitionPosition NewPosition(TopicPartition partition) =>
-        membership.Group is not null ? PartitionPosition.FromGroup(partition) : PositionAt(partition, options.OffsetReset);
+    public PartitionPosition NewPosition(TopicPartition partition)
+    {
+        if (membership.Group is not null)
+        {
+            return PartitionPosition.FromGroup(partition);
+        }
+
+        return PositionAt(partition, options.OffsetReset);
+    }
 
     /// <summary>Sets where the subscription's first partitions start, overriding committed offsets and the offset reset.</summary>
     /// <returns>False if the first partitions are already assigned, or there is no subscription.</returns>
@@ -46,8 +53,14 @@ internal sealed class Rebalancer(
     {
         lock (_firstAssignment)
         {
-            _firstPosition = Subscription is null || _hasBeenAssigned ? null : position;
-            return _firstPosition is not null;
+            if (Subscription is null || _hasBeenAssigned)
+            {
+                _firstPosition = null;
+                return false;
+            }
+
+            _firstPosition = position;
+            return true;
         }
     }
 
@@ -61,7 +74,14 @@ internal sealed class Rebalancer(
         if (_active is { } subscription)
         {
             subscription.Check();
-            await (membership.Member is { } member ? RebalanceAsync(subscription, member) : AssignAllAsync(subscription)).ConfigureAwait(false);
+            if (membership.Member is { } member)
+            {
+                await RebalanceAsync(subscription, member).ConfigureAwait(false);
+            }
+            else
+            {
+                await AssignAllAsync(subscription).ConfigureAwait(false);
+            }
         }
     }
 
@@ -74,9 +94,13 @@ internal sealed class Rebalancer(
         membership.LimitJoin();
         try
         {
-            if (subscription is not null)
+            if (subscription is not null && member is { IsLost: true })
             {
-                await (member is { IsLost: true } ? LoseAllAsync(subscription) : RevokeAsync(subscription, Owned)).ConfigureAwait(false);
+                await LoseAllAsync(subscription).ConfigureAwait(false);
+            }
+            else if (subscription is not null)
+            {
+                await RevokeAsync(subscription, Owned).ConfigureAwait(false);
             }
             else if (commits.IsAutomatic)
             {
@@ -129,7 +153,11 @@ internal sealed class Rebalancer(
         {
             // Read partitions that were added to a known topic from their start: all their records are new, and none may be skipped.
             var knownTopics = owned.Select(partition => partition.Topic).ToHashSet();
-            Assign(added, partition => PositionAt(partition, knownTopics.Contains(partition.Topic) ? OffsetReset.Earliest : options.OffsetReset));
+            Assign(added, partition =>
+            {
+                var reset = knownTopics.Contains(partition.Topic) ? OffsetReset.Earliest : options.OffsetReset;
+                return PositionAt(partition, reset);
+            });
             await CallAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
         }
     }
@@ -137,11 +165,14 @@ internal sealed class Rebalancer(
     /// <summary>Applies the result of a join that has ended, and starts the next join if one is needed.</summary>
     private async Task RebalanceAsync(SubscriptionState subscription, IGroupMember member)
     {
-        var join = membership.TakeEndedJoin();
-        var assignment = join is null ? null : await join.ConfigureAwait(false);
-        if (assignment is not null && !member.IsLost)
+        var completedJoin = membership.TakeEndedJoin();
+        if (completedJoin is not null)
         {
-            await ApplyAsync(subscription, member, assignment).ConfigureAwait(false);
+            var assignment = await completedJoin.ConfigureAwait(false);
+            if (assignment is not null && !member.IsLost)
+            {
+                await ApplyAsync(subscription, member, assignment).ConfigureAwait(false);
+            }
         }
 
         if (membership.MustJoin(subscription.Topics))
@@ -160,8 +191,13 @@ internal sealed class Rebalancer(
             return LoseAllAsync(subscription);
         }
 
-        var revoked = member.IsCooperative ? [.. Owned.Where(partition => !subscription.Topics.Contains(partition.Topic))] : Owned;
-        return RevokeAsync(subscription, revoked);
+        if (!member.IsCooperative)
+        {
+            return RevokeAsync(subscription, Owned);
+        }
+
+        var unsubscribed = Owned.Where(partition => !subscription.Topics.Contains(partition.Topic));
+        return RevokeAsync(subscription, [.. unsubscribed]);
     }
 
     private async Task RequestStepAfterAsync(Task join)
@@ -182,21 +218,21 @@ internal sealed class Rebalancer(
         Volatile.Write(ref _rebalancingSince, Never);
         member.Applied(Owned, hasGivenUp: revoked.Count > 0);
         await CallAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
-        if (subscription.Callbacks.Shared is { } shared)
+        if (subscription.Callbacks.Shared is { } onRebalanced)
         {
             IsInCallback = true;
-            await shared().ConfigureAwait(false);
+            await onRebalanced().ConfigureAwait(false);
         }
 
         fetcher.Changed.Notify();
         await revoking.ConfigureAwait(false);
     }
 
-    private void Assign(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> position)
+    private void Assign(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
         lock (_firstAssignment)
         {
-            fetcher.Set([.. partitions.Select(_firstPosition ?? position)]);
+            fetcher.Set([.. partitions.Select(_firstPosition ?? createPosition)]);
             _firstPosition = null;
             _hasBeenAssigned = true;
         }
@@ -209,7 +245,11 @@ internal sealed class Rebalancer(
             return;
         }
 
-        await (options.Work?.FinishAsync(partitions, areLost: false) ?? Task.CompletedTask).ConfigureAwait(false);
+        if (options.Work is { } work)
+        {
+            await work.FinishAsync(partitions, areLost: false).ConfigureAwait(false);
+        }
+
         // Only the consumer can commit for workers, so it does here even without an interval.
         if (commits.IsAutomatic || options.Work is not null)
         {
@@ -222,7 +262,11 @@ internal sealed class Rebalancer(
     private async Task LoseAllAsync(SubscriptionState subscription)
     {
         var owned = Owned;
-        await (options.Work?.FinishAsync(owned, areLost: true) ?? Task.CompletedTask).ConfigureAwait(false);
+        if (options.Work is { } work)
+        {
+            await work.FinishAsync(owned, areLost: true).ConfigureAwait(false);
+        }
+
         await ReleaseAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, owned).ConfigureAwait(false);
     }
 
@@ -251,8 +295,13 @@ internal sealed class Rebalancer(
         }
     }
 
-    private PartitionPosition PositionAt(TopicPartition partition, OffsetReset reset) =>
-        reset.TimestampAt(cluster.Options.Time.GetUtcNow()) is { } timestamp
-            ? PartitionPosition.At(partition, timestamp)
-            : PartitionPosition.FromGroup(partition);
+    private PartitionPosition PositionAt(TopicPartition partition, OffsetReset reset)
+    {
+        if (reset.TimestampAt(cluster.Options.Time.GetUtcNow()) is { } timestamp)
+        {
+            return PartitionPosition.At(partition, timestamp);
+        }
+
+        return PartitionPosition.FromGroup(partition);
+    }
 }

@@ -79,7 +79,8 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
 
         ThrowIfRejected();
         var isMissing = pattern is null && _topics.Any(topic => !cluster.View.Topics.ContainsKey(topic));
-        if (cluster.IsStale || cluster.Options.Time.GetElapsedTime(_checkedAt) > (isMissing ? CheckForMissing : cluster.Options.MetadataMaxAge))
+        var maxAge = isMissing ? CheckForMissing : cluster.Options.MetadataMaxAge;
+        if (cluster.IsStale || cluster.Options.Time.GetElapsedTime(_checkedAt) > maxAge)
         {
             _looking = CheckQuietlyAsync();
         }

@@ -36,4 +36,8 @@ internal sealed record FollowOptions<TKey>(string Topic, Action<ConsumedRecord<T
 
 /// <summary>A followed topic was deleted, and its name may belong to another topic now; or it has lost records that were applied.</summary>
 internal sealed class TopicReplacedException(string topic, bool isTruncated = false)
-    : ClientException(ErrorCode.UnknownTopicId, isTruncated ? $"The topic {topic} has lost records." : $"The topic {topic} was deleted.");
+    : ClientException(ErrorCode.UnknownTopicId, FormatMessage(topic, isTruncated))
+{
+    private static string FormatMessage(string topic, bool isTruncated) =>
+        isTruncated ? $"The topic {topic} has lost records." : $"The topic {topic} was deleted.";
+}

@@ -24,9 +24,9 @@ internal sealed class SharedTopic(
     public async Task OpenAsync(CancellationToken cancellation)
     {
         _running ??= following.Retrying.Start(FollowAsync, _stopping.Token);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
-        await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, either.Token), either.Token).ConfigureAwait(false);
-        either.Token.ThrowIfCancellationRequested();
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
+        await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, linked.Token), linked.Token).ConfigureAwait(false);
+        linked.Token.ThrowIfCancellationRequested();
     }
 
     /// <summary>Completes when all that was committed before the call is applied.</summary>
@@ -40,17 +40,19 @@ internal sealed class SharedTopic(
         string key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
     {
         var follower = _follower;
-        var before = follower?.Positions;
+        var positionsBeforeSend = follower?.Positions;
+        int? partition = following.IsOrdered ? 0 : null;
         var position = await _producer.SendAsync(
-            following.Topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, following.IsOrdered ? 0 : null,
+            following.Topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, partition,
             cancellation: cancellation).ConfigureAwait(false);
-        var applied = before?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0;
-        if (position.Offset >= 0 && position.Offset < applied && await IsCurrentAsync(follower!, cancellation).ConfigureAwait(false))
+        var appliedOffset = positionsBeforeSend?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0;
+        var isOffsetReused = position.Offset >= 0 && position.Offset < appliedOffset;
+        if (isOffsetReused && await IsCurrentAsync(follower!, cancellation).ConfigureAwait(false))
         {
             // The record has taken the offset of a lost one, which the follower may not have noticed yet.
             following.Truncated!();
         }
-        else if (position.Offset < applied)
+        else if (position.Offset < appliedOffset)
         {
             // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it would end too early.
             await CatchUpAsync(cancellation).ConfigureAwait(false);
@@ -66,7 +68,8 @@ internal sealed class SharedTopic(
         var end = KeyValuePair.Create(new TopicPartition(following.Topic, partition), offset + 1);
         try
         {
-            await (await FollowerAsync(cancellation).ConfigureAwait(false)).WaitAsync([end], cancellation).ConfigureAwait(false);
+            var follower = await FollowerAsync(cancellation).ConfigureAwait(false);
+            await follower.WaitAsync([end], cancellation).ConfigureAwait(false);
         }
         catch (TopicReplacedException)
         {
@@ -133,8 +136,10 @@ internal sealed class SharedTopic(
 
     private async Task<TopicFollower<string>> FollowerAsync(CancellationToken cancellation)
     {
-        for (var replaced = _replaced.Task; ; replaced = _replaced.Task)
+        while (true)
         {
+            // Take the signal before the check, so that no change is missed.
+            var replaced = _replaced.Task;
             if (_follower is { Ended.IsCompleted: false } follower)
             {
                 return follower;
@@ -149,7 +154,7 @@ internal sealed class SharedTopic(
     {
         var admin = client.Admin;
         var name = following.Topic;
-        var former = _follower?.TopicId;
+        var formerTopicId = _follower?.TopicId;
         var topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
         if (topic is null)
         {
@@ -157,21 +162,24 @@ internal sealed class SharedTopic(
             topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
         }
 
-        if (topic is null || topic.Id == former)
+        if (topic is null || topic.Id == formerTopicId)
         {
             throw StateTopics.NotKnownEverywhere(name);
         }
 
         if (configs is null)
         {
-            await StateTopics.RequireCompactedAsync(admin, name, isReplacement: former is not null, _stopping.Token).ConfigureAwait(false);
+            await StateTopics.RequireCompactedAsync(admin, name, isReplacement: formerTopicId is not null, _stopping.Token).ConfigureAwait(false);
         }
 
-        var follower = _follower = new TopicFollower<string>(client, following, topic.Id, topic.Partitions.Count, former);
+        var follower = new TopicFollower<string>(client, following, topic.Id, topic.Partitions.Count, formerTopicId);
+        _follower = follower;
         await using (follower.ConfigureAwait(false))
         {
-            Interlocked.Exchange(ref _replaced, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
-            throw await follower.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
+            var nextSignal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            Interlocked.Exchange(ref _replaced, nextSignal).SetResult();
+            var endReason = await follower.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
+            throw endReason;
         }
     }
 }

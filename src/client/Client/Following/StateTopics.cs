@@ -29,7 +29,12 @@ internal static class StateTopics
     public static async Task CreateAsync(
         AdminClient admin, string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string>? configs, CancellationToken cancellation)
     {
-        replicas ??= Math.Min(MaxReplicas, (await admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count);
+        if (replicas is null)
+        {
+            var cluster = await admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
+            replicas = Math.Min(MaxReplicas, cluster.Brokers.Count);
+        }
+
         try
         {
             await admin.CreateTopicAsync(topic, partitions, replicas, configs, cancellation).ConfigureAwait(false);
@@ -48,14 +53,19 @@ internal static class StateTopics
     {
         var configs = await OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
             .ConfigureAwait(false);
-        if (configs.GetValueOrDefault(Policy)?.Value is { } policy and not Compact)
+        var policy = configs.GetValueOrDefault(Policy)?.Value;
+        if (policy is null or Compact)
         {
-            await (isReplacement
-                ? admin.AlterConfigAsync(ConfigResource.Topic(topic), Policy, Compact, cancellation)
-                : throw new ClientException(
-                    ErrorCode.InvalidConfig, $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'."))
-                .ConfigureAwait(false);
+            return;
         }
+
+        if (!isReplacement)
+        {
+            throw new ClientException(
+                ErrorCode.InvalidConfig, $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'.");
+        }
+
+        await admin.AlterConfigAsync(ConfigResource.Topic(topic), Policy, Compact, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.</summary>

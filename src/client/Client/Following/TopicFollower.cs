@@ -39,8 +39,7 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         _formerId = formerId;
         _consumer = client.CreateConsumer<TKey, byte[]>(options: Reading);
         Include(partitions);
-        _running = (following.Failed is null ? SupervisedLoop.Ends(End) : following.Retrying.Unless(e => e is TopicReplacedException, End))
-            .On(following.Scheduler).Start(FollowAsync, _ending.Token);
+        _running = CreateLoop().On(following.Scheduler).Start(FollowAsync, _ending.Token);
     }
 
     public Guid TopicId { get; }
@@ -88,9 +87,17 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         foreach (var (partition, end) in ends)
         {
             Include(partition.Partition + 1);
-            for (var moved = _moved.Task; Ended.IsCompleted || _positions.GetValueOrDefault(partition, -1) < end; moved = _moved.Task)
+            while (true)
             {
-                await moved.WaitAsync(cancellation).ConfigureAwait(false);
+                // Take the signal before the check, so that no change is missed. Once the follower has ended, the
+                // signal throws the reason.
+                var changed = _moved.Task;
+                if (!Ended.IsCompleted && _positions.GetValueOrDefault(partition, -1) >= end)
+                {
+                    break;
+                }
+
+                await changed.WaitAsync(cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -98,10 +105,10 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// <summary>Runs a call to the cluster, and fails it at once when this follower ends.</summary>
     public async Task<T> UnlessEndedAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellation)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
         try
         {
-            return await call(either.Token).ConfigureAwait(false);
+            return await call(linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (Ended.IsCompleted && !cancellation.IsCancellationRequested)
         {
@@ -134,6 +141,16 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         await _consumer.DisposeAsync().ConfigureAwait(false);
     }
 
+    private SupervisedLoop CreateLoop()
+    {
+        if (_following.Failed is null)
+        {
+            return SupervisedLoop.Ends(End);
+        }
+
+        return _following.Retrying.Unless(e => e is TopicReplacedException, End);
+    }
+
     private void Include(int partitions)
     {
         lock (_lock)
@@ -146,7 +163,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     {
         while (true)
         {
-            var (records, positions) = _batch ??= await ReadAsync().ConfigureAwait(ServiceThreads.IsCurrent);
+            _batch ??= await ReadAsync().ConfigureAwait(ServiceThreads.IsCurrent);
+            var (records, positions) = _batch.Value;
             if (records.Count > 0 || positions.Any(position => _positions.GetValueOrDefault(position.Key, -1) != position.Value))
             {
                 // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the records are of this topic.
@@ -165,10 +183,10 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     {
         if (_positions.Count < _partitions)
         {
-            var begins = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token).ConfigureAwait(false);
-            var all = _positions.Concat(begins).ToDictionary();
-            _consumer.Assign(all);
-            return ([], all);
+            var startOffsets = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token).ConfigureAwait(false);
+            var positions = _positions.Concat(startOffsets).ToDictionary();
+            _consumer.Assign(positions);
+            return ([], positions);
         }
 
         var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
@@ -179,11 +197,19 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     private void CheckTruncation(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records, Dictionary<TopicPartition, long> positions)
     {
         var before = _positions;
-        if (positions.Any(position => position.Value < before.GetValueOrDefault(position.Key))
-            || records.Skip(_applied).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition)))
+        var hasMovedBack = positions.Any(position => position.Value < before.GetValueOrDefault(position.Key))
+            || records.Skip(_applied).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition));
+        if (!hasMovedBack)
         {
-            (_following.Truncated ?? throw new TopicReplacedException(_following.Topic, isTruncated: true)).Invoke();
+            return;
         }
+
+        if (_following.Truncated is null)
+        {
+            throw new TopicReplacedException(_following.Topic, isTruncated: true);
+        }
+
+        _following.Truncated();
     }
 
     private void Apply(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records)

@@ -16,6 +16,9 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
     private const int MaxBytes = 1 << 20;
 
+    /// <summary>The broker's share of the request timeout. It times out first, so that its error arrives.</summary>
+    private const double BrokerTimeoutFraction = 0.8;
+
     private readonly Lock _lock = new();
     private readonly Queue<Queued> _queue = new();
     private int _inFlight;
@@ -25,15 +28,15 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     public Task<Result> SendAsync(AppendToKeysRequest.KeyAppend append, CancellationToken cancellation)
     {
         var queued = new Queued(append, cancellation);
-        bool isEnough;
+        bool shouldSendNow;
         lock (_lock)
         {
             _queue.Enqueue(queued);
-            isEnough = _queue.Count >= EnoughAppends;
+            shouldSendNow = _queue.Count >= EnoughAppends;
             ScheduleSending();
         }
 
-        if (isEnough)
+        if (shouldSendNow)
         {
             SendQueued();
         }
@@ -51,7 +54,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         SendQueued();
     }
 
-    /// <summary>The pool's global queue comes after the writers that a response has woken, so their next appends share a request.</summary>
+    /// <summary>Uses the thread pool's global queue, which runs after the writers that a response has woken. So their next appends share a request.</summary>
     private void ScheduleSending()
     {
         if (!_isScheduled && _inFlight < MaxInFlight && _queue.Count > 0)
@@ -63,28 +66,28 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
 
     private void SendQueued()
     {
-        while (Take() is { } taken)
+        while (Take() is { } batch)
         {
-            _ = SendAsync(taken);
+            _ = SendBatchAsync(batch);
         }
     }
 
-    private async Task SendAsync(List<Queued> taken)
+    private async Task SendBatchAsync(List<Queued> batch)
     {
         try
         {
-            await RequestAsync(taken).ConfigureAwait(false);
+            await RequestAsync(batch).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker that is gone.
             lock (_lock)
             {
-                taken.AddRange(_queue);
+                batch.AddRange(_queue);
                 _queue.Clear();
             }
 
-            taken.ForEach(queued => queued.TrySetException(e));
+            batch.ForEach(queued => queued.TrySetException(e));
         }
 
         lock (_lock)
@@ -104,48 +107,55 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
                 return null;
             }
 
-            List<Queued> taken = new(Math.Min(_queue.Count, MaxAppends));
-            for (var bytes = 0L; taken.Count < MaxAppends && _queue.TryPeek(out var next); _queue.Dequeue())
+            List<Queued> batch = new(Math.Min(_queue.Count, MaxAppends));
+            var bytes = 0L;
+            while (batch.Count < MaxAppends && _queue.TryPeek(out var next))
             {
                 if (next.Cancellation.IsCancellationRequested)
                 {
+                    _queue.Dequeue();
                     continue;
                 }
 
                 bytes += next.Append.Records.Length;
-                if (bytes > MaxBytes && taken.Count > 0)
+                if (bytes > MaxBytes && batch.Count > 0)
                 {
                     break;
                 }
 
-                taken.Add(next);
+                batch.Add(_queue.Dequeue());
             }
 
-            _inFlight += taken.Count == 0 ? 0 : 1;
-            return taken.Count == 0 ? null : taken;
+            if (batch.Count == 0)
+            {
+                return null;
+            }
+
+            _inFlight++;
+            return batch;
         }
     }
 
-    private async Task RequestAsync(List<Queued> taken)
+    private async Task RequestAsync(List<Queued> batch)
     {
-        // The broker gives up first, so that its error arrives.
+        var brokerTimeoutMs = cluster.Options.RequestTimeout.TotalMilliseconds * BrokerTimeoutFraction;
         var request = new AppendToKeysRequest
         {
-            TimeoutMs = (int)Math.Min(int.MaxValue, cluster.Options.RequestTimeout.TotalMilliseconds * 0.8),
-            Appends = taken.ConvertAll(queued => queued.Append),
+            TimeoutMs = (int)Math.Min(int.MaxValue, brokerTimeoutMs),
+            Appends = batch.ConvertAll(queued => queued.Append),
         };
         using var response = await cluster
             .RequestAsync<AppendToKeysResponse>(broker, ConnectionUse.KeyAppends, ApiKey.AppendToKeys, request, cluster.Closing)
             .ConfigureAwait(false);
         var results = response.Message.Results;
-        if (results.Count != taken.Count)
+        if (results.Count != batch.Count)
         {
-            throw new InvalidDataException($"Broker {broker} sent {results.Count} results for {taken.Count} appends.");
+            throw new InvalidDataException($"Broker {broker} sent {results.Count} results for {batch.Count} appends.");
         }
 
-        for (var i = 0; i < taken.Count; i++)
+        for (var i = 0; i < batch.Count; i++)
         {
-            taken[i].SetResult(results[i]);
+            batch[i].SetResult(results[i]);
         }
     }
 

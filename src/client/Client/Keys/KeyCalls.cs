@@ -65,7 +65,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
     {
         var options = cluster.Options;
         var start = options.Time.GetTimestamp();
-        ClientException? uncertain = null;
+        ClientException? ambiguousFailure = null;
         for (var attempt = 1; ; attempt++)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -74,14 +74,15 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
             ClientException problem;
             try
             {
-                var (error, message, result) = _pinned?.TryGetValue(topic, out var id) == true && id != view.Id
-                    ? (ErrorCode.InvalidTopicException, $"The topic '{topic}' was deleted and created again. Restart the application.", default!)
-                    : partition.Leader < 0 ? (ErrorCode.LeaderNotAvailable, null, default!)
-                    : await send(view.Id, partition, cancellation).ConfigureAwait(false);
+                var (error, message) = ValidateTarget(topic, view.Id, partition);
                 if (error == ErrorCode.None)
                 {
-                    _pinned?.TryAdd(topic, view.Id);
-                    return result;
+                    (error, message, var result) = await send(view.Id, partition, cancellation).ConfigureAwait(false);
+                    if (error == ErrorCode.None)
+                    {
+                        _pinned?.TryAdd(topic, view.Id);
+                        return result;
+                    }
                 }
 
                 problem = new ClientException(error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
@@ -97,8 +98,14 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 
             if (!problem.IsRetriable)
             {
-                // An error that is not retriable promises that nothing was appended, which an earlier attempt may have made untrue.
-                throw uncertain is null ? problem : new ClientException(uncertain.Code, $"{uncertain.Message} Then: {problem.Message}", problem);
+                if (ambiguousFailure is null)
+                {
+                    throw problem;
+                }
+
+                // A non-retriable error tells the caller that nothing was appended, but an earlier attempt may have
+                // succeeded. So that attempt's code is reported.
+                throw new ClientException(ambiguousFailure.Code, $"{ambiguousFailure.Message} Then: {problem.Message}", problem);
             }
 
             if (options.Time.GetElapsedTime(start) >= options.CallTimeout)
@@ -108,12 +115,27 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 
             if (problem.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend)
             {
-                uncertain = problem;
+                ambiguousFailure = problem;
             }
 
             await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
             await RefreshAsync(cancellation).ConfigureAwait(false);
         }
+    }
+
+    private (ErrorCode Error, string? Message) ValidateTarget(string topic, Guid topicId, PartitionView partition)
+    {
+        if (_pinned is not null && _pinned.TryGetValue(topic, out var pinnedId) && pinnedId != topicId)
+        {
+            return (ErrorCode.InvalidTopicException, $"The topic '{topic}' was deleted and created again. Restart the application.");
+        }
+
+        if (partition.Leader < 0)
+        {
+            return (ErrorCode.LeaderNotAvailable, null);
+        }
+
+        return (ErrorCode.None, null);
     }
 
     private async Task RefreshAsync(CancellationToken cancellation)

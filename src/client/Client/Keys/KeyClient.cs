@@ -56,7 +56,8 @@ public sealed class KeyClient
             throw new ArgumentException("The append id is empty. Give null for a random one.", nameof(appendId));
         }
 
-        (keys, values) = (keys ?? SerdeOf<TKey>(), values ?? SerdeOf<TValue>());
+        keys ??= SerdeOf<TKey>();
+        values ??= SerdeOf<TValue>();
         var keyBytes = await SerializeAsync(topic, key, keys, cancellation).ConfigureAwait(false);
         var id = appendId is null ? RandomId() : Encoding.UTF8.GetBytes(appendId);
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
@@ -79,15 +80,16 @@ public sealed class KeyClient
         string topic, TKey key, long fromVersion = 0, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        var last = long.MaxValue;
-        for (long? next = fromVersion; next <= last;)
+        var endVersion = long.MaxValue;
+        long? next = fromVersion;
+        while (next is not null && next.Value <= endVersion)
         {
             var page = await ReadPageAsync(topic, key, next.Value, DefaultPageRecords, values, keys, cancellation).ConfigureAwait(false);
-            last = Math.Min(last, page.Version);
+            endVersion = Math.Min(endVersion, page.Version);
             next = page.NextVersion;
             foreach (var record in page.Records)
             {
-                if (record.Offset > last)
+                if (record.Offset > endVersion)
                 {
                     yield break;
                 }
@@ -139,11 +141,13 @@ public sealed class KeyClient
             }
             else
             {
+                // The next iteration tries the same record again.
                 await preparing.WaitAsync(cancellation).ConfigureAwait(false);
             }
         }
 
-        return new KeyPage<TKey, TValue>(records, found.Version, found.NextVersion < 0 ? null : found.NextVersion);
+        long? nextVersion = found.NextVersion < 0 ? null : found.NextVersion;
+        return new KeyPage<TKey, TValue>(records, found.Version, nextVersion);
     }
 
     private static ConsumedRecord<TKey, TValue> Deserialize<TKey, TValue>(
@@ -187,7 +191,13 @@ public sealed class KeyClient
             // A record that was read, and is appended again, must not pass for a retry of its first append.
             var part = new RecordPart(topic, isKey: false, headers);
             part.RemoveHeader(KeyIndexes.AppendIdHeader);
-            headers = i == records.Count - 1 ? [.. part.Headers, new(KeyIndexes.AppendIdHeader, id)] : part.Headers;
+            headers = part.Headers;
+            var isLastRecord = i == records.Count - 1;
+            if (isLastRecord)
+            {
+                headers = [.. headers, new(KeyIndexes.AppendIdHeader, id)];
+            }
+
             var record = serialized.Use(headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
             builder.Add(record.TimestampMs, record.Key, isKeyNull: false, record.Value, !record.HasValue, headers);
             if (builder.UncompressedBytes > _cluster.Options.Producer.MaxRequestBytes)

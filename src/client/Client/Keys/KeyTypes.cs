@@ -14,14 +14,18 @@ public sealed record KeyRecord<TValue>(
 public sealed record KeyPage<TKey, TValue>(IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion);
 
 /// <summary>The key did not have the expected version, so nothing was appended.</summary>
-public sealed class VersionConflictException(string topic, long expectedVersion, long actualVersion) : ClientException(
-    KeyIndexes.Conflict,
-    $"The key has version {actualVersion} in the topic '{topic}', and the append expected "
-        + (expectedVersion == KeyVersion.None ? "a key without records." : $"version {expectedVersion}."))
+public sealed class VersionConflictException(string topic, long expectedVersion, long actualVersion)
+    : ClientException(KeyIndexes.Conflict, FormatMessage(topic, expectedVersion, actualVersion))
 {
     /// <summary>The version that the append named.</summary>
     public long ExpectedVersion { get; } = expectedVersion;
 
     /// <summary>The version that the key had.</summary>
     public long ActualVersion { get; } = actualVersion;
+
+    private static string FormatMessage(string topic, long expectedVersion, long actualVersion)
+    {
+        var expectation = expectedVersion == KeyVersion.None ? "a key without records." : $"version {expectedVersion}.";
+        return $"The key has version {actualVersion} in the topic '{topic}', and the append expected " + expectation;
+    }
 }

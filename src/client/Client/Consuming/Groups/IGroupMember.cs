@@ -31,6 +31,6 @@ internal interface IGroupMember
     /// <param name="owned">What it reads now.</param>
     void Applied(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp);
 
-    /// <summary>Leaves the group for good, so that others take over at once. A static member keeps its place.</summary>
+    /// <summary>Leaves the group, so that other members take over at once. A static member stays registered.</summary>
     Task LeaveAsync(CancellationToken cancellation);
 }

@@ -2,11 +2,11 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>A consumer's place in its group, and the join that is under way.</summary>
+/// <summary>A consumer's group membership, and the join that is in progress.</summary>
 /// <remarks>Only the consumer's steps change it. Commits read it from any thread.</remarks>
 /// <param name="coordinator">Null for a consumer without a group.</param>
 /// <param name="changed">Called when the member needs a step.</param>
-internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coordinator, ConsumerOptions options, PollTracker pulse, Action changed)
+internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coordinator, ConsumerOptions options, PollTracker polls, Action changed)
 {
     private volatile Task<IReadOnlyCollection<TopicPartition>?>? _join;
     private IReadOnlyCollection<string> _joinedTopics = [];
@@ -27,10 +27,16 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     {
         get
         {
+            if (Group is null)
+            {
+                return null;
+            }
+
             var member = Member;
-            var place = member?.Place ?? MemberGeneration.None;
-            var generation = member is not null && place.Generation < 0 ? int.MaxValue : place.Generation;
-            return Group is null ? null : new(Group, generation, place.MemberId, options.InstanceId);
+            var identity = member?.Place ?? MemberGeneration.None;
+            var wasRemoved = member is not null && identity.Generation < 0;
+            var generation = wasRemoved ? int.MaxValue : identity.Generation;
+            return new ConsumerGroupMetadata(Group, generation, identity.MemberId, options.InstanceId);
         }
     }
 
@@ -49,15 +55,27 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     /// <summary>Creates the member, if the consumer has a group and no member yet.</summary>
     public void Begin()
     {
-        if (coordinator is not null)
+        if (coordinator is null || Member is not null)
         {
-            Member ??= options.GroupProtocol == GroupProtocol.Consumer
-                ? new ConsumerGroupMember(cluster, coordinator, options, pulse, changed)
-                : new GroupMember(cluster, coordinator, options, pulse, changed);
+            return;
         }
+
+        Member = options.GroupProtocol switch
+        {
+            GroupProtocol.Consumer => new ConsumerGroupMember(cluster, coordinator, options, polls, changed),
+            _ => new GroupMember(cluster, coordinator, options, polls, changed),
+        };
     }
 
-    public bool MustJoin(IReadOnlyCollection<string> topics) => !IsJoining && (Member!.MustJoin || !_joinedTopics.SequenceEqual(topics));
+    public bool MustJoin(IReadOnlyCollection<string> topics)
+    {
+        if (IsJoining)
+        {
+            return false;
+        }
+
+        return Member!.MustJoin || !_joinedTopics.SequenceEqual(topics);
+    }
 
     /// <inheritdoc cref="IGroupMember.JoinAsync" path="/param"/>
     /// <returns>Completes when <see cref="TakeEndedJoin"/> has the result.</returns>
@@ -87,8 +105,12 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     /// <summary>Waits for the join that is under way now. It may have begun while the group's rejection of a commit was on its way.</summary>
     public async Task AwaitJoinAsync(CancellationToken cancellation)
     {
-        // A failed join is thrown to the reader, not here.
-        await ((Task?)_join ?? Task.CompletedTask).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_join is Task join)
+        {
+            // A failed join is thrown to the reader, not here.
+            await join.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         cancellation.ThrowIfCancellationRequested();
     }
 

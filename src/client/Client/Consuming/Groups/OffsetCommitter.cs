@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>Commits and fetches a group's offsets.</summary>
-/// <param name="place">Returns this consumer's member id and generation. Called each time a request is sent.</param>
-internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, Func<MemberGeneration> place)
+/// <param name="getGeneration">Returns this consumer's member id and generation. Called each time a request is sent.</param>
+internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, Func<MemberGeneration> getGeneration)
 {
     /// <summary>From this version on a request may name several groups, and has another shape for it.</summary>
     private const short ManyGroups = 8;
@@ -26,8 +26,13 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
             async () =>
             {
                 var topics = await TopicsOfAsync(partitions, cancellation).ConfigureAwait(false);
-                var offsets = topics.Count == 0 ? [] : await RequestAsync(
-                    [.. partitions.Where(partition => topics.ContainsKey(partition.Topic))], topics, cancellation).ConfigureAwait(false);
+                if (topics.Count == 0)
+                {
+                    return new Found([], topics.Keys);
+                }
+
+                var existing = partitions.Where(partition => topics.ContainsKey(partition.Topic)).ToList();
+                var offsets = await RequestAsync(existing, topics, cancellation).ConfigureAwait(false);
                 return new Found(offsets, topics.Keys);
             },
             cancellation).ConfigureAwait(false);
@@ -42,33 +47,47 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, IReadOnlyDictionary<TopicPartition, Guid> readFrom, bool mayRetry,
         CancellationToken cancellation)
     {
-        var ids = readFrom.Where(pair => pair.Value != Guid.Empty).ToDictionary();
+        var expectedTopicIds = readFrom.Where(pair => pair.Value != Guid.Empty).ToDictionary();
         var time = cluster.Options.Time;
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         try
         {
-            var committed = await (mayRetry ? coordinator.RetryAsync(CommitOnceAsync, cancellation) : CommitOnceAsync()).ConfigureAwait(false);
-            ClientTelemetry.RecordCommit(coordinator.Group, time.GetElapsedTime(began), null);
+            var commit = mayRetry ? coordinator.RetryAsync(CommitOnceAsync, cancellation) : CommitOnceAsync();
+            var committed = await commit.ConfigureAwait(false);
+            ClientTelemetry.RecordCommit(coordinator.Group, time.GetElapsedTime(startedAt), null);
             return committed;
         }
         catch (Exception e)
         {
-            ClientTelemetry.RecordCommit(coordinator.Group, time.GetElapsedTime(began), e);
+            ClientTelemetry.RecordCommit(coordinator.Group, time.GetElapsedTime(startedAt), e);
             throw;
         }
 
         async Task<Dictionary<TopicPartition, CommittedOffset>> CommitOnceAsync()
         {
             var topics = await TopicsOfAsync(offsets.Keys, cancellation).ConfigureAwait(false);
-            var there = offsets.Where(offset => topics.TryGetValue(offset.Key.Topic, out var id)
-                && (ids.TryAdd(offset.Key, id) || id == ids[offset.Key]))
-                .ToDictionary();
-            if (there.Count > 0)
+            var validOffsets = new Dictionary<TopicPartition, CommittedOffset>();
+            foreach (var (partition, offset) in offsets)
             {
-                await SendAsync(there, topics, cancellation).ConfigureAwait(false);
+                if (!topics.TryGetValue(partition.Topic, out var topicId))
+                {
+                    continue;
+                }
+
+                // An unknown id is pinned at the first attempt, so that a retry does not commit to a recreated topic.
+                expectedTopicIds.TryAdd(partition, topicId);
+                if (topicId == expectedTopicIds[partition])
+                {
+                    validOffsets.Add(partition, offset);
+                }
             }
 
-            return there;
+            if (validOffsets.Count > 0)
+            {
+                await SendAsync(validOffsets, topics, cancellation).ConfigureAwait(false);
+            }
+
+            return validOffsets;
         }
     }
 
@@ -78,7 +97,12 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     public Task<List<TopicPartition>> FindRecreatedAsync(IReadOnlyDictionary<TopicPartition, Guid> readFrom, CancellationToken cancellation)
     {
         var known = readFrom.Where(pair => pair.Value != Guid.Empty).ToList();
-        return known.Count == 0 ? Task.FromResult<List<TopicPartition>>([]) : coordinator.RetryAsync(QueryOnceAsync, cancellation);
+        if (known.Count == 0)
+        {
+            return Task.FromResult<List<TopicPartition>>([]);
+        }
+
+        return coordinator.RetryAsync(QueryOnceAsync, cancellation);
 
         async Task<List<TopicPartition>> QueryOnceAsync()
         {
@@ -89,9 +113,12 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
                 Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
             };
             using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
-            var now = response.Message.Topics.Where(topic => topic.Name is not null && topic.TopicId != Guid.Empty)
+            var currentIds = response.Message.Topics.Where(topic => topic.Name is not null && topic.TopicId != Guid.Empty)
                 .ToDictionary(topic => topic.Name!, topic => topic.TopicId);
-            return [.. known.Where(pair => now.GetValueOrDefault(pair.Key.Topic, pair.Value) != pair.Value).Select(pair => pair.Key)];
+            return known
+                .Where(pair => currentIds.TryGetValue(pair.Key.Topic, out var currentId) && currentId != pair.Value)
+                .Select(pair => pair.Key)
+                .ToList();
         }
     }
 
@@ -149,7 +176,13 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var topic in found.Topics)
         {
-            var name = string.IsNullOrEmpty(topic.Name) ? topics.First(pair => pair.Value == topic.TopicId).Key : topic.Name;
+            var name = topic.Name;
+            if (string.IsNullOrEmpty(name))
+            {
+                // Newer versions identify the topic by its id alone.
+                name = topics.First(pair => pair.Value == topic.TopicId).Key;
+            }
+
             foreach (var partition in topic.Partitions)
             {
                 Check(partition.ErrorCode, "asked for");
@@ -167,7 +200,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     private async Task SendAsync(
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<string, Guid> topics, CancellationToken cancellation)
     {
-        var (member, generation) = place();
+        var (member, generation) = getGeneration();
         var request = new OffsetCommitRequest
         {
             GroupId = coordinator.Group,
@@ -206,18 +239,18 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         }
     }
 
-    private void Check(ErrorCode code, string what)
+    private void Check(ErrorCode code, string action)
     {
         if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId
             or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch)
         {
             throw new CommitFailedException(
-                code, $"Offsets of the group '{coordinator.Group}' are not {what}, because this consumer's place in it is no longer valid: {code}.");
+                code, $"Offsets of the group '{coordinator.Group}' are not {action}, because this consumer's place in it is no longer valid: {code}.");
         }
 
         if (code != ErrorCode.None)
         {
-            throw new ClientException(code, $"Offsets of the group '{coordinator.Group}' cannot be {what}: {code}.");
+            throw new ClientException(code, $"Offsets of the group '{coordinator.Group}' cannot be {action}: {code}.");
         }
     }
 }

@@ -20,7 +20,11 @@ internal sealed class AcquiredRecords
     public AcquiredRecords(
         ShareLane lane, SharePartitionKey partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
     {
-        (_lane, Partition, _ranges, _expiresAt, Session) = (lane, partition, data.AcquiredRecords, lastsUntil, lane.Session);
+        _lane = lane;
+        Partition = partition;
+        _ranges = data.AcquiredRecords;
+        _expiresAt = lastsUntil;
+        Session = lane.Session;
         _next = _ranges[0].FirstOffset;
         Records = new FetchedRecords(
             PartitionPosition.At(partition.Partition, new CommittedOffset(_next)), data.Records.Memory, _next, aborted: null, checkCrcs, release);
@@ -42,7 +46,8 @@ internal sealed class AcquiredRecords
         while (_range < _ranges.Count && _ranges[_range].LastOffset < offset)
         {
             PassOver(_ranges[_range].LastOffset + 1);
-            _next = ++_range < _ranges.Count ? _ranges[_range].FirstOffset : long.MaxValue;
+            _range++;
+            _next = _range < _ranges.Count ? _ranges[_range].FirstOffset : long.MaxValue;
         }
 
         if (_range == _ranges.Count || offset < _ranges[_range].FirstOffset)
@@ -51,7 +56,8 @@ internal sealed class AcquiredRecords
         }
 
         PassOver(offset);
-        (_next, deliveryCount) = (offset + 1, _ranges[_range].DeliveryCount);
+        _next = offset + 1;
+        deliveryCount = _ranges[_range].DeliveryCount;
         return true;
     }
 
@@ -62,6 +68,7 @@ internal sealed class AcquiredRecords
     /// <summary>Call it when all records have been read.</summary>
     public void Leave()
     {
+        // Acknowledges the rest of the acquired ranges as gaps.
         IsOwn(long.MaxValue, out _);
         Drop();
     }
@@ -74,11 +81,11 @@ internal sealed class AcquiredRecords
     }
 
     /// <summary>Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.</summary>
-    private void PassOver(long to)
+    private void PassOver(long offset)
     {
-        if (_next < to)
+        if (_next < offset)
         {
-            _lane.Respond(this, _next, to - 1, ShareLane.Gap);
+            _lane.Respond(this, _next, offset - 1, ShareLane.Gap);
         }
     }
 }

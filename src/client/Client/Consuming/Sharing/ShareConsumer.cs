@@ -59,7 +59,14 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
                 return record;
             }
 
-            await (_preparing is { } preparing ? preparing.WaitAsync(cancellation) : _reader.WaitAsync(cancellation)).ConfigureAwait(false);
+            if (_preparing is { } preparation)
+            {
+                await preparation.WaitAsync(cancellation).ConfigureAwait(false);
+            }
+            else
+            {
+                await _reader.WaitAsync(cancellation).ConfigureAwait(false);
+            }
         }
     }
 
@@ -103,12 +110,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     public void Acknowledge(ConsumedRecord<TKey, TValue> record, Acknowledgement how = Acknowledgement.Accept)
     {
-        if (!_delivered.TryRemove((record.TopicPartition, record.Offset), out var from))
+        if (!_delivered.TryRemove((record.TopicPartition, record.Offset), out var acquired))
         {
             throw NotDelivered(record);
         }
 
-        from.Respond(record.Offset, how);
+        acquired.Respond(record.Offset, how);
     }
 
     /// <summary>Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.</summary>
@@ -116,12 +123,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <exception cref="ClientException">The record has gone to another consumer, or the group allows no renewal.</exception>
     public async Task RenewAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default)
     {
-        if (!_delivered.TryGetValue((record.TopicPartition, record.Offset), out var from))
+        if (!_delivered.TryGetValue((record.TopicPartition, record.Offset), out var acquired))
         {
             throw NotDelivered(record);
         }
 
-        ThrowIfRejected(await from.RenewAsync(record.Offset).WaitAsync(cancellation).ConfigureAwait(false));
+        ThrowIfRejected(await acquired.RenewAsync(record.Offset).WaitAsync(cancellation).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -161,9 +168,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         {
             foreach (var (partition, offset) in _delivered.Keys)
             {
-                if (_delivered.TryRemove((partition, offset), out var from))
+                if (_delivered.TryRemove((partition, offset), out var acquired))
                 {
-                    from.Respond(offset, Acknowledgement.Accept);
+                    acquired.Respond(offset, Acknowledgement.Accept);
                 }
             }
         }
@@ -178,7 +185,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
             throw unreadable;
         }
 
-        while ((_current ??= _reader.Take()) is { } current)
+        while (GetOrTakeFetch() is { } current)
         {
             try
             {
@@ -220,8 +227,26 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         return false;
     }
 
-    /// <returns>Null for a record that is another consumer's.</returns>
-    private ConsumedRecord<TKey, TValue>? Read(in RecordBatchHeader header, in RecordView record, long offset) =>
-        _current!.IsOwn(offset, out var deliveryCount) ? _decoder.Read(_current.Partition.Partition, header, record, offset,
-            out _preparing) is { } read ? read with { DeliveryCount = deliveryCount } : null : null;
+    private AcquiredRecords? GetOrTakeFetch()
+    {
+        _current ??= _reader.Take();
+        return _current;
+    }
+
+    /// <returns>Null for a record that is another consumer's, or whose serde is not prepared yet.</returns>
+    private ConsumedRecord<TKey, TValue>? Read(in RecordBatchHeader header, in RecordView record, long offset)
+    {
+        if (!_current!.IsOwn(offset, out var deliveryCount))
+        {
+            return null;
+        }
+
+        var decoded = _decoder.Read(_current.Partition.Partition, header, record, offset, out _preparing);
+        if (decoded is null)
+        {
+            return null;
+        }
+
+        return decoded with { DeliveryCount = deliveryCount };
+    }
 }

@@ -42,10 +42,10 @@ internal sealed partial class ShareLane(
     /// <summary>Acknowledgements that are sent in one request.</summary>
     private sealed class AcknowledgementBatch
     {
-        public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Of { get; } = [];
+        public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Ranges { get; } = [];
 
         /// <summary>The first error, or none.</summary>
-        public TaskCompletionSource<ErrorCode> Taken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<ErrorCode> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool HasRenewals { get; set; }
 
@@ -87,15 +87,16 @@ internal sealed partial class ShareLane(
                 return null;
             }
 
-            if (!_acknowledgements.Of.TryGetValue(from.Partition, out var ranges))
+            if (!_acknowledgements.Ranges.TryGetValue(from.Partition, out var ranges))
             {
-                _acknowledgements.Of.Add(from.Partition, ranges = []);
+                ranges = [];
+                _acknowledgements.Ranges.Add(from.Partition, ranges);
             }
 
             ranges[first] = (last, type);
             _acknowledgements.HasRenewals |= type == Renew;
             _acknowledgements.HasOutcomes |= isOutcome;
-            return _acknowledgements.Taken.Task;
+            return _acknowledgements.Completion.Task;
         }
     }
 
@@ -112,8 +113,8 @@ internal sealed partial class ShareLane(
         Task sent, next;
         lock (_gate)
         {
-            sent = _sent is { Of.Count: > 0 } ? _sent.Taken.Task : Task.CompletedTask;
-            next = _acknowledgements.Of.Count > 0 ? _acknowledgements.Taken.Task : Task.CompletedTask;
+            sent = _sent is { Ranges.Count: > 0 } ? _sent.Completion.Task : Task.CompletedTask;
+            next = _acknowledgements.Ranges.Count > 0 ? _acknowledgements.Completion.Task : Task.CompletedTask;
         }
 
         _due.Release();
@@ -153,43 +154,45 @@ internal sealed partial class ShareLane(
             return;
         }
 
-        var last = Take();
+        var finalAcks = Take();
         try
         {
             var request =
-                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(last) };
+                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(finalAcks) };
             using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
                 broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
-            Complete(last, ErrorOf(response.Message));
+            Complete(finalAcks, ErrorOf(response.Message));
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
         {
-            Complete(last, ErrorCode.NetworkException);
+            Complete(finalAcks, ErrorCode.NetworkException);
         }
     }
 
     private async Task RunAsync()
     {
-        for (var attempt = 0; !stopping.IsCancellationRequested;)
+        var attempt = 0;
+        while (!stopping.IsCancellationRequested)
         {
-            AcknowledgementBatch? responses = null;
+            AcknowledgementBatch? acks = null;
             try
             {
                 bool mayFetch;
                 lock (_gate)
                 {
-                    mayFetch = _waiting < MaxWaiting && (_wanted.Count > 0 || _known.Count > 0) && !_acknowledgements.HasRenewals;
+                    var hasPartitions = _wanted.Count > 0 || _known.Count > 0;
+                    mayFetch = _waiting < MaxWaiting && hasPartitions && !_acknowledgements.HasRenewals;
                 }
 
                 if (mayFetch)
                 {
-                    responses = Take();
-                    await FetchAsync(responses).ConfigureAwait(false);
+                    acks = Take();
+                    await FetchAsync(acks).ConfigureAwait(false);
                 }
-                else if (_acknowledgements.Of.Count > 0 && _epoch != FirstEpoch)
+                else if (_acknowledgements.Ranges.Count > 0 && _epoch != FirstEpoch)
                 {
-                    responses = Take();
-                    await AcknowledgeAsync(responses).ConfigureAwait(false);
+                    acks = Take();
+                    await AcknowledgeAsync(acks).ConfigureAwait(false);
                 }
                 else
                 {
@@ -200,20 +203,21 @@ internal sealed partial class ShareLane(
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
-                Complete(responses, ErrorCode.NetworkException);
+                Complete(acks, ErrorCode.NetworkException);
                 return;
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
                 Lost(_logger, group, broker, e.Message);
-                Restart(responses, ErrorCode.NetworkException);
+                Restart(acks, ErrorCode.NetworkException);
                 moved();
-                await Task.Delay(cluster.Backoff.After(++attempt), cluster.Options.Time, stopping)
+                attempt++;
+                await Task.Delay(cluster.Backoff.After(attempt), cluster.Options.Time, stopping)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)
             {
-                Restart(responses, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
+                Restart(acks, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
                 throw;
             }
         }
@@ -230,65 +234,28 @@ internal sealed partial class ShareLane(
         }
     }
 
-    private async Task FetchAsync(AcknowledgementBatch responses)
+    private async Task FetchAsync(AcknowledgementBatch acks)
     {
-        HashSet<SharePartitionKey> wanted;
+        HashSet<SharePartitionKey> assigned;
         lock (_gate)
         {
-            wanted = _wanted;
+            assigned = _wanted;
         }
 
-        var request = new ShareFetchRequest
-        {
-            GroupId = group,
-            MemberId = member,
-            ShareSessionEpoch = _epoch,
-            MaxWaitMs = (int)options.MaxWait.TotalMilliseconds,
-            MinBytes = 1,
-            MaxBytes = options.MaxBytes,
-            MaxRecords = options.MaxBatchRecords,
-            BatchSize = options.MaxBatchRecords,
-            Topics =
-            [
-                .. wanted.Except(_known).Union(responses.Of.Keys).GroupBy(partition => partition.TopicId)
-                .Select(topic => new ShareFetchRequest.FetchTopic
-                {
-                    TopicId = topic.Key,
-                    Partitions = [.. topic.Select(partition => new ShareFetchRequest.FetchPartition
-                    {
-                        PartitionIndex = partition.Partition.Partition,
-                        AcknowledgementBatches = [.. BatchesOf(responses, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
-                        {
-                            FirstOffset = batch.First,
-                            LastOffset = batch.Last,
-                            AcknowledgeTypes = [batch.Type]
-                        })],
-                    })],
-                }),
-            ],
-            ForgottenTopicsData =
-            [
-                .. _known.Union(responses.Of.Keys).Except(wanted).GroupBy(partition => partition.TopicId)
-                    .Select(topic => new ShareFetchRequest.ForgottenTopic
-                    {
-                        TopicId = topic.Key,
-                        Partitions = [.. topic.Select(partition => partition.Partition.Partition)]
-                    }),
-            ],
-        };
+        var request = CreateFetchRequest(assigned, acks);
         var response = new SharedFetchResponse(await cluster.RequestAsync<ShareFetchResponse>(
             broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait,
             lane).ConfigureAwait(false));
         try
         {
-            if (!IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, responses))
+            if (!IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
             {
                 return;
             }
 
-            _known = wanted;
-            _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
-            if (!Read(response, responses))
+            _known = assigned;
+            AdvanceSessionEpoch();
+            if (!Read(response, acks))
             {
                 // The broker responds at once while the error lasts.
                 await Task.Delay(cluster.Backoff.After(1), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -300,29 +267,87 @@ internal sealed partial class ShareLane(
         }
     }
 
-    /// <returns>False if a partition has an error, and no other one has records.</returns>
-    private bool Read(SharedFetchResponse response, AcknowledgementBatch responses)
+    /// <summary>Lists only the changes to the session, and the partitions that have acknowledgements.</summary>
+    private ShareFetchRequest CreateFetchRequest(HashSet<SharePartitionKey> assigned, AcknowledgementBatch acks)
     {
-        var lasts = cluster.Options.Time.GetTimestamp()
+        var addedOrAcknowledged = assigned.Except(_known).Union(acks.Ranges.Keys);
+        var topics = addedOrAcknowledged
+            .GroupBy(partition => partition.TopicId)
+            .Select(topic => new ShareFetchRequest.FetchTopic
+            {
+                TopicId = topic.Key,
+                Partitions = [.. topic.Select(partition => ToFetchPartition(partition, acks))],
+            });
+
+        var unassigned = _known.Union(acks.Ranges.Keys).Except(assigned);
+        var forgottenTopics = unassigned
+            .GroupBy(partition => partition.TopicId)
+            .Select(topic => new ShareFetchRequest.ForgottenTopic
+            {
+                TopicId = topic.Key,
+                Partitions = [.. topic.Select(partition => partition.Partition.Partition)],
+            });
+
+        return new ShareFetchRequest
+        {
+            GroupId = group,
+            MemberId = member,
+            ShareSessionEpoch = _epoch,
+            MaxWaitMs = (int)options.MaxWait.TotalMilliseconds,
+            MinBytes = 1,
+            MaxBytes = options.MaxBytes,
+            MaxRecords = options.MaxBatchRecords,
+            BatchSize = options.MaxBatchRecords,
+            Topics = [.. topics],
+            ForgottenTopicsData = [.. forgottenTopics],
+        };
+    }
+
+    private static ShareFetchRequest.FetchPartition ToFetchPartition(SharePartitionKey partition, AcknowledgementBatch acks)
+    {
+        var batches = BatchesOf(acks, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
+        {
+            FirstOffset = batch.First,
+            LastOffset = batch.Last,
+            AcknowledgeTypes = [batch.Type],
+        });
+        return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = [.. batches] };
+    }
+
+    /// <summary>The epoch wraps to 1, because 0 starts a new session.</summary>
+    private void AdvanceSessionEpoch() => _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
+
+    /// <returns>False if a partition has an error, and no other one has records.</returns>
+    private bool Read(SharedFetchResponse response, AcknowledgementBatch acks)
+    {
+        var locksExpireAt = cluster.Options.Time.GetTimestamp()
             + (response.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
-        var rejected = ErrorCode.None;
-        var hasMoved = false;
+        var firstAckError = ErrorCode.None;
+        var hasPartitionError = false;
         var hasRecords = false;
         foreach (var topic in response.Message.Responses)
         {
             foreach (var data in topic.Partitions)
             {
-                rejected = rejected == ErrorCode.None ? data.AcknowledgeErrorCode : rejected;
-                hasMoved |= data.ErrorCode != ErrorCode.None;
+                if (firstAckError == ErrorCode.None)
+                {
+                    firstAckError = data.AcknowledgeErrorCode;
+                }
+
+                hasPartitionError |= data.ErrorCode != ErrorCode.None;
                 var partition = _known.FirstOrDefault(key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
-                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest
-                    && partition != default)
+                if (partition == default)
+                {
+                    continue;
+                }
+
+                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest)
                 {
                     var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
                     partitionFailed(new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
                 }
 
-                if (data.AcquiredRecords.Count > 0 && partition != default)
+                if (data.AcquiredRecords.Count > 0)
                 {
                     hasRecords = true;
                     response.Keep();
@@ -331,69 +356,69 @@ internal sealed partial class ShareLane(
                         _waiting++;
                     }
 
-                    take(new AcquiredRecords(this, partition, data, lasts, options.CheckCrcs, response.Release));
+                    take(new AcquiredRecords(this, partition, data, locksExpireAt, options.CheckCrcs, response.Release));
                 }
             }
         }
 
-        OnResponse(responses, rejected);
-        if (hasMoved)
+        OnResponse(acks, firstAckError);
+        if (hasPartitionError)
         {
             moved();
         }
 
-        return hasRecords || !hasMoved;
+        return hasRecords || !hasPartitionError;
     }
 
-    private async Task AcknowledgeAsync(AcknowledgementBatch responses)
+    private async Task AcknowledgeAsync(AcknowledgementBatch acks)
     {
         var request = new ShareAcknowledgeRequest
         {
             GroupId = group,
             MemberId = member,
             ShareSessionEpoch = _epoch,
-            IsRenewAck = responses.HasRenewals,
-            Topics = ToAcknowledge(responses)
+            IsRenewAck = acks.HasRenewals,
+            Topics = ToAcknowledge(acks)
         };
         using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
             broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, stopping, lane: lane).ConfigureAwait(false);
-        if (IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, responses))
+        if (IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
         {
-            _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
-            OnResponse(responses, ErrorOf(response.Message));
+            AdvanceSessionEpoch();
+            OnResponse(acks, ErrorOf(response.Message));
         }
     }
 
-    /// <returns>False if the session is begun again.</returns>
-    private bool IsGood(ErrorCode code, string? message, AcknowledgementBatch responses)
+    /// <returns>False if the session had to be restarted.</returns>
+    private bool IsGood(ErrorCode code, string? message, AcknowledgementBatch acks)
     {
         switch (code)
         {
             case ErrorCode.None:
                 return true;
             case ErrorCode.ShareSessionNotFound or ErrorCode.InvalidShareSessionEpoch:
-                Restart(responses, code);
+                Restart(acks, code);
                 return false;
             default:
                 throw new ClientException(code, $"Broker {broker} refuses the share group '{group}': {message ?? code.ToString()}");
         }
     }
 
-    private void OnResponse(AcknowledgementBatch responses, ErrorCode error)
+    private void OnResponse(AcknowledgementBatch acks, ErrorCode error)
     {
         if (error != ErrorCode.None)
         {
             Refused(_logger, group, broker, error);
         }
 
-        Complete(responses, error);
+        Complete(acks, error);
     }
 
-    private void Complete(AcknowledgementBatch? responses, ErrorCode error)
+    private void Complete(AcknowledgementBatch? acks, ErrorCode error)
     {
         lock (_gate)
         {
-            if (responses is not null && responses.Taken.TrySetResult(error) && responses.HasOutcomes)
+            if (acks is not null && acks.Completion.TrySetResult(error) && acks.HasOutcomes)
             {
                 KeepError(error);
             }
@@ -401,54 +426,72 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Call it with the lock held.</summary>
-    private void KeepError(ErrorCode error) => _unreportedError = _unreportedError == ErrorCode.None ? error : _unreportedError;
+    private void KeepError(ErrorCode error)
+    {
+        if (_unreportedError == ErrorCode.None)
+        {
+            _unreportedError = error;
+        }
+    }
 
     /// <summary>Abandons the share session. The records acquired in it return to the group.</summary>
-    private void Restart(AcknowledgementBatch? responses, ErrorCode reason)
+    private void Restart(AcknowledgementBatch? acks, ErrorCode reason)
     {
         lock (_gate)
         {
             _epoch = FirstEpoch;
             _known = [];
             _session++;
-            Complete(responses, reason);
+            Complete(acks, reason);
             Complete(_acknowledgements, reason);
             _acknowledgements = new();
         }
     }
 
-    private static ErrorCode ErrorOf(ShareAcknowledgeResponse response) => response.ErrorCode != ErrorCode.None
-        ? response.ErrorCode
-        : response.Responses.SelectMany(topic => topic.Partitions).Select(partition => partition.ErrorCode)
-            .FirstOrDefault(error => error != ErrorCode.None);
+    private static ErrorCode ErrorOf(ShareAcknowledgeResponse response)
+    {
+        if (response.ErrorCode != ErrorCode.None)
+        {
+            return response.ErrorCode;
+        }
 
-    private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledge(AcknowledgementBatch responses) =>
+        return response.Responses
+            .SelectMany(topic => topic.Partitions)
+            .Select(partition => partition.ErrorCode)
+            .FirstOrDefault(error => error != ErrorCode.None);
+    }
+
+    private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledge(AcknowledgementBatch acks) =>
     [
-        .. responses.Of.Keys.GroupBy(partition => partition.TopicId).Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
+        .. acks.Ranges.Keys.GroupBy(partition => partition.TopicId).Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
         {
             TopicId = topic.Key,
-            Partitions = [.. topic.Select(partition => new ShareAcknowledgeRequest.AcknowledgePartition
-            {
-                PartitionIndex = partition.Partition.Partition,
-                AcknowledgementBatches = [.. BatchesOf(responses, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
-                {
-                    FirstOffset = batch.First,
-                    LastOffset = batch.Last,
-                    AcknowledgeTypes = [batch.Type]
-                })],
-            })],
+            Partitions = [.. topic.Select(partition => ToAcknowledgePartition(partition, acks))],
         }),
     ];
 
+    private static ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(
+        SharePartitionKey partition, AcknowledgementBatch acks)
+    {
+        var batches = BatchesOf(acks, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
+        {
+            FirstOffset = batch.First,
+            LastOffset = batch.Last,
+            AcknowledgeTypes = [batch.Type],
+        });
+        return new() { PartitionIndex = partition.Partition.Partition, AcknowledgementBatches = [.. batches] };
+    }
+
     /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
-    private static List<(long First, long Last, sbyte Type)> BatchesOf(AcknowledgementBatch responses, SharePartitionKey partition)
+    private static List<(long First, long Last, sbyte Type)> BatchesOf(AcknowledgementBatch acks, SharePartitionKey partition)
     {
         var batches = new List<(long First, long Last, sbyte Type)>();
-        foreach (var (first, (last, type)) in responses.Of.GetValueOrDefault(partition) ?? [])
+        foreach (var (first, (last, type)) in acks.Ranges.GetValueOrDefault(partition) ?? [])
         {
-            if (batches.Count > 0 && batches[^1] is var before && before.Type == type && before.Last + 1 == first)
+            var extendsPrevious = batches.Count > 0 && batches[^1].Type == type && batches[^1].Last + 1 == first;
+            if (extendsPrevious)
             {
-                batches[^1] = before with { Last = last };
+                batches[^1] = batches[^1] with { Last = last };
             }
             else
             {

@@ -39,7 +39,8 @@ internal sealed partial class ShareMember(
     {
         await _leaving.CancelAsync().ConfigureAwait(false);
         await _heartbeats.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!_mayBelong || (_epoch == JoinEpoch && !coordinator.IsFound))
+        var hasNotReachedCoordinator = _epoch == JoinEpoch && !coordinator.IsFound;
+        if (!_mayBelong || hasNotReachedCoordinator)
         {
             return;
         }
@@ -67,21 +68,15 @@ internal sealed partial class ShareMember(
     {
         var stopping = _leaving.Token;
         IReadOnlyCollection<string>? reported = null;
-        for (var attempt = 0; !stopping.IsCancellationRequested;)
+        var attempt = 0;
+        while (!stopping.IsCancellationRequested)
         {
             TimeSpan interval;
             try
             {
                 var topics = _topics;
                 _mayBelong = true;
-                var request = new ShareGroupHeartbeatRequest
-                {
-                    GroupId = coordinator.Group,
-                    MemberId = id,
-                    MemberEpoch = _epoch,
-                    RackId = _epoch == JoinEpoch ? rack : null,
-                    SubscribedTopicNames = _epoch == JoinEpoch || !ReferenceEquals(reported, topics) ? [.. topics] : null,
-                };
+                var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(reported, topics));
                 using var result = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
                 var response = result.Message;
                 if (response.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
@@ -112,18 +107,40 @@ internal sealed partial class ShareMember(
             {
                 coordinator.Forget();
                 Retried(_logger, coordinator.Group, e.Message);
-                (reported, interval) = (null, cluster.Backoff.After(++attempt));
+                attempt++;
+                interval = cluster.Backoff.After(attempt);
+                reported = null;
             }
 
             await ((Task)_due.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
+    private ShareGroupHeartbeatRequest CreateHeartbeatRequest(IReadOnlyCollection<string> topics, bool haveTopicsChanged)
+    {
+        // Null means that a field is unchanged since the last heartbeat.
+        var isJoining = _epoch == JoinEpoch;
+        List<string>? topicNames = isJoining || haveTopicsChanged ? [.. topics] : null;
+        return new ShareGroupHeartbeatRequest
+        {
+            GroupId = coordinator.Group,
+            MemberId = id,
+            MemberEpoch = _epoch,
+            RackId = isJoining ? rack : null,
+            SubscribedTopicNames = topicNames,
+        };
+    }
+
     private void Fail(Exception error)
     {
         // Do not try to leave if the cluster has no share groups: that request would fail in the same way.
         _mayBelong = error is not NotSupportedException;
-        failed(error is NotSupportedException ? new NotSupportedException("This cluster does not serve share groups (KIP-932).", error) : error);
+        if (error is NotSupportedException)
+        {
+            error = new NotSupportedException("This cluster does not serve share groups (KIP-932).", error);
+        }
+
+        failed(error);
     }
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>

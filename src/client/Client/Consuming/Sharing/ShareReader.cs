@@ -8,6 +8,8 @@ namespace Milena.Client;
 /// </summary>
 internal sealed class ShareReader : IAsyncDisposable
 {
+    private const int NoLeader = -1;
+
     private readonly ClusterLink _cluster;
     private readonly ShareConsumerOptions _options;
     private readonly string _group;
@@ -74,9 +76,16 @@ internal sealed class ShareReader : IAsyncDisposable
     public async Task WaitAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_isDisposed || _cluster.Closing.IsCancellationRequested, typeof(ShareConsumer<,>));
-        if ((_failure ?? Interlocked.Exchange(ref _partitionFailure, null)) is { } failure)
+        if (_failure is { } failure)
         {
             throw failure;
+        }
+
+        // A partition's error is thrown only once.
+        var partitionFailure = Interlocked.Exchange(ref _partitionFailure, null);
+        if (partitionFailure is not null)
+        {
+            throw partitionFailure;
         }
 
         await _news.WaitAsync(cancellation).ConfigureAwait(false);
@@ -87,7 +96,8 @@ internal sealed class ShareReader : IAsyncDisposable
     {
         var lanes = Lanes();
         await Task.WhenAll(lanes.Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
-        return lanes.ConvertAll(lane => lane.TakeError()).Find(error => error != ErrorCode.None);
+        var errors = lanes.ConvertAll(lane => lane.TakeError());
+        return errors.Find(error => error != ErrorCode.None);
     }
 
     public async ValueTask DisposeAsync()
@@ -135,9 +145,11 @@ internal sealed class ShareReader : IAsyncDisposable
         var view = _cluster.View;
         lock (_gate)
         {
-            var leaders = _partitions.ToLookup(
-                partition => view.Topics.GetValueOrDefault(partition.Partition.Topic)?.Find(partition.Partition.Partition)?.Leader ?? -1);
-            foreach (var broker in leaders.Select(leader => leader.Key).Union(_lanes.Keys).Where(broker => broker >= 0).ToList())
+            var partitionsByLeader = _partitions.ToLookup(key => FindLeader(view, key.Partition));
+
+            // Include the existing lanes, so that a former leader's lane stops fetching.
+            var brokers = partitionsByLeader.Select(leader => leader.Key).Union(_lanes.Keys);
+            foreach (var broker in brokers.Where(broker => broker >= 0).ToList())
             {
                 if (!_lanes.TryGetValue(broker, out var lane))
                 {
@@ -145,15 +157,18 @@ internal sealed class ShareReader : IAsyncDisposable
                     _lanes.Add(broker, lane);
                 }
 
-                lane.Want(leaders[broker]);
+                lane.Want(partitionsByLeader[broker]);
             }
 
-            if (leaders[-1].Any() && !_closing.IsCancellationRequested)
+            if (partitionsByLeader[NoLeader].Any() && !_closing.IsCancellationRequested)
             {
                 Moved();
             }
         }
     }
+
+    private static int FindLeader(ClusterView view, TopicPartition partition) =>
+        view.Topics.GetValueOrDefault(partition.Topic)?.Find(partition.Partition)?.Leader ?? NoLeader;
 
     /// <summary>Starts a metadata refresh, unless one is running.</summary>
     private void Moved()
