@@ -42,27 +42,28 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <exception cref="FormatException">An address cannot be read, or they are of both kinds.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
     {
-        var all = Split(addresses);
-        var overAkka = all.Where(ClusterAddress.IsMeantBy).Select(ClusterAddress.Parse).ToList();
-        if (overAkka.Count == 0)
+        var allAddresses = Split(addresses);
+        var akkaAddresses = allAddresses.Where(ClusterAddress.IsMeantBy).Select(ClusterAddress.Parse).ToList();
+        if (akkaAddresses.Count == 0)
         {
             return Connect(new TcpTransport(options?.Security), addresses, options);
         }
 
-        if (overAkka.Count < all.Length)
+        if (akkaAddresses.Count < allAddresses.Length)
         {
             throw new FormatException(
                 $"'{addresses}' mixes addresses for Akka remoting (akka.tcp://…) with addresses of Kafka listeners (host:port). "
                     + "Give those of one kind.");
         }
 
-        if (!overAkka.TrueForAll(address => address.System == overAkka[0].System))
+        if (!akkaAddresses.TrueForAll(address => address.System == akkaAddresses[0].System))
         {
             throw new FormatException($"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
         }
 
-        return new MilenaClient(new ClusterLink(new RemotingTransport(overAkka[0].System),
-            [.. overAkka.Select((address, index) => new BrokerView(-1 - index, address.Host, address.Port))], options ?? new ClientOptions()));
+        var transport = new RemotingTransport(akkaAddresses[0].System);
+        var brokers = akkaAddresses.Select((address, index) => CreateBootstrapBroker(index, address.Host, address.Port));
+        return new MilenaClient(new ClusterLink(transport, [.. brokers], options ?? new ClientOptions()));
     }
 
     /// <summary>Creates a client with a transport of the caller's choice. The client disposes the transport.</summary>
@@ -72,7 +73,7 @@ public sealed class MilenaClient : IAsyncDisposable
     public static MilenaClient Connect(ITransport transport, string addresses, ClientOptions? options = null)
     {
         var brokers = Split(addresses).Select(AddressOf).ToList();
-        if (brokers.Count <= 0)
+        if (brokers.Count == 0)
         {
             throw new FormatException("There is no address of a broker, such as localhost:9092.");
         }
@@ -310,17 +311,39 @@ public sealed class MilenaClient : IAsyncDisposable
 
     private static BrokerView AddressOf(string address, int index)
     {
-        // Colons inside brackets belong to an IPv6 address, and do not start a port.
-        var colon = address.LastIndexOf(':');
-        var hasPort = colon > address.LastIndexOf(']') && address.IndexOf(':') == colon || (address.StartsWith('[') && colon > address.IndexOf(']'));
-        var host = (hasPort ? address[..colon] : address).Trim('[', ']');
+        var host = address;
         var port = DefaultPort;
-        return host.Length > 0 && host.All(IsOfHost) && (!hasPort || (int.TryParse(address.AsSpan(colon + 1), NumberStyles.None,
-            CultureInfo.InvariantCulture, out port) && port is > 0 and <= ushort.MaxValue))
-            // Bootstrap addresses get negative ids, because real broker ids start at 0.
-            ? new BrokerView(-1 - index, host, port)
-            : throw new FormatException($"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
+        var isPortValid = true;
+        if (TryFindPortSeparator(address, out var colon))
+        {
+            host = address[..colon];
+            isPortValid = TryParsePort(address.AsSpan(colon + 1), out port);
+        }
+
+        host = host.Trim('[', ']');
+        if (host.Length == 0 || !host.All(IsOfHost) || !isPortValid)
+        {
+            throw new FormatException($"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
+        }
+
+        return CreateBootstrapBroker(index, host, port);
     }
+
+    /// <summary>Colons inside brackets belong to an IPv6 address, and do not start a port.</summary>
+    private static bool TryFindPortSeparator(string address, out int colon)
+    {
+        colon = address.LastIndexOf(':');
+        var isOnlyColon = colon > address.LastIndexOf(']') && address.IndexOf(':') == colon;
+        var followsBracketedHost = address.StartsWith('[') && colon > address.IndexOf(']');
+        return isOnlyColon || followsBracketedHost;
+    }
+
+    private static bool TryParsePort(ReadOnlySpan<char> text, out int port) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port)
+        && port is > 0 and <= ushort.MaxValue;
+
+    /// <summary>Bootstrap addresses get negative ids, because real broker ids start at 0.</summary>
+    private static BrokerView CreateBootstrapBroker(int index, string host, int port) => new(-1 - index, host, port);
 
     /// <summary>
     /// Whether a character is valid in a host name or IP address. Without this check, a URL or a wrong separator would be retried as a host name

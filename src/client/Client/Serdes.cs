@@ -50,11 +50,11 @@ public static class Serdes
             static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to), static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
     };
 
-    private delegate T Reading<T>(ReadOnlySpan<byte> bytes);
+    private delegate T ReadFunc<T>(ReadOnlySpan<byte> bytes);
 
     /// <summary>The built-in serde for text, bytes, <see cref="bool"/>, numbers or <see cref="Guid"/>.</summary>
     /// <exception cref="NotSupportedException">There is none for that type: give one to the call.</exception>
-    public static ISerde<T> For<T>() => Kept<T>.Serde
+    public static ISerde<T> For<T>() => SerdeCache<T>.Serde
         ?? throw new NotSupportedException(
             $"Keys and values of the type {typeof(T)} need an ISerde, such as Serdes.Json<T>(). "
                 + $"Built in are {string.Join(", ", Known.Keys.Select(type => type.Name))}.");
@@ -77,25 +77,43 @@ public static class Serdes
     }
 
     /// <summary>The built-in serde, or else the source's. <c>int?</c> gets neither, because its bytes would differ from an int's.</summary>
-    internal static ISerde<T> For<T>(ISerdeSource? others) =>
-        others is null || Known.ContainsKey(Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)) ? For<T>() : others.For<T>();
+    internal static ISerde<T> For<T>(ISerdeSource? others)
+    {
+        if (others is null)
+        {
+            return For<T>();
+        }
+
+        var type = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
+        return Known.ContainsKey(type) ? For<T>() : others.For<T>();
+    }
 
     /// <summary>Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in another way.</summary>
     /// <exception cref="FormatException">The bytes are not a value of this type. The serde may also throw other exception types.</exception>
     public static ValueTask<T> ReadAsync<T>(
         this ISerde<T> serde, ReadOnlyMemory<byte> bytes, RecordPart part, CancellationToken cancellation = default)
     {
-        return serde is IRecordSerde<T> ofRecord ? ReadPreparedAsync(ofRecord) : new ValueTask<T>(serde.Read(bytes.Span));
-
-        async ValueTask<T> ReadPreparedAsync(IRecordSerde<T> ofRecord)
+        if (serde is IRecordSerde<T> recordSerde)
         {
-            await ofRecord.PrepareToReadAsync(bytes.Span, part, cancellation).ConfigureAwait(false);
-            return ofRecord.Read(bytes.Span, part);
+            return ReadPreparedAsync(recordSerde);
+        }
+
+        return new ValueTask<T>(serde.Read(bytes.Span));
+
+        async ValueTask<T> ReadPreparedAsync(IRecordSerde<T> recordSerde)
+        {
+            await recordSerde.PrepareToReadAsync(bytes.Span, part, cancellation).ConfigureAwait(false);
+            return recordSerde.Read(bytes.Span, part);
         }
     }
 
-    private static void Put<T>(T number, IBufferWriter<byte> to)
-        where T : IBinaryInteger<T> => to.Advance(number.WriteBigEndian(to.GetSpan(number.GetByteCount())));
+    private static void Put<T>(T number, IBufferWriter<byte> destination)
+        where T : IBinaryInteger<T>
+    {
+        var span = destination.GetSpan(number.GetByteCount());
+        var bytesWritten = number.WriteBigEndian(span);
+        destination.Advance(bytesWritten);
+    }
 
     private static ReadOnlySpan<byte> Sized(ReadOnlySpan<byte> bytes, int length)
     {
@@ -108,7 +126,7 @@ public static class Serdes
     }
 
     /// <summary>Caches the serde of a type, to avoid a dictionary lookup for each record.</summary>
-    private static class Kept<T>
+    private static class SerdeCache<T>
     {
         public static ISerde<T>? Serde { get; } = Known.GetValueOrDefault(typeof(T)) as ISerde<T>;
     }
@@ -126,7 +144,7 @@ public static class Serdes
             JsonSerializer.Deserialize(bytes, type) ?? throw new JsonException("The JSON is null, and a value was expected.");
     }
 
-    private sealed class Serde<T>(Action<T, IBufferWriter<byte>> write, Reading<T> read) : ISerde<T>
+    private sealed class Serde<T>(Action<T, IBufferWriter<byte>> write, ReadFunc<T> read) : ISerde<T>
     {
         public void Write(T value, IBufferWriter<byte> destination) => write(value, destination);
 

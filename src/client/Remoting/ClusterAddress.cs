@@ -19,15 +19,20 @@ public sealed record ClusterAddress(string System, string Host, int Port)
     {
         var at = text.IndexOf('@');
         var colon = text.LastIndexOf(':');
-        return text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-            && at > Scheme.Length
-            && colon > at + 1
-            && int.TryParse(text.AsSpan(colon + 1).TrimEnd('/'), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            && port is > 0 and <= ushort.MaxValue
-                ? new ClusterAddress(text[Scheme.Length..at], text[(at + 1)..colon], port)
-                : throw new FormatException($"'{text}' is no address of a node's Akka remoting, such as akka.tcp://milena@localhost:4053.");
+        var hasSystemName = text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) && at > Scheme.Length;
+        var hasHost = colon > at + 1;
+        if (!hasSystemName || !hasHost || !TryParsePort(text.AsSpan(colon + 1).TrimEnd('/'), out var port))
+        {
+            throw new FormatException($"'{text}' is no address of a node's Akka remoting, such as akka.tcp://milena@localhost:4053.");
+        }
+
+        return new ClusterAddress(System: text[Scheme.Length..at], Host: text[(at + 1)..colon], port);
     }
 
     /// <summary>The address as it is parsed: <c>akka.tcp://milena@host:4053</c>.</summary>
     public override string ToString() => $"{Scheme}{System}@{Host}:{Port}";
+
+    private static bool TryParsePort(ReadOnlySpan<char> text, out int port) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port)
+        && port is > 0 and <= ushort.MaxValue;
 }

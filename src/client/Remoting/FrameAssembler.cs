@@ -13,6 +13,7 @@ namespace Milena.Remoting;
 internal sealed class FrameAssembler(Action<byte[], int> completed)
 {
     private const int TrustedBytes = 1024 * 1024;
+    private const long GrowthFactor = 4;
 
     private readonly byte[] _size = new byte[sizeof(int)];
     private int _sizeFilled;
@@ -31,9 +32,9 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
 
     private ReadOnlySpan<byte> AddToSize(ReadOnlySpan<byte> bytes)
     {
-        var part = Math.Min(bytes.Length, sizeof(int) - _sizeFilled);
-        bytes[..part].CopyTo(_size.AsSpan(_sizeFilled));
-        _sizeFilled += part;
+        var count = Math.Min(bytes.Length, sizeof(int) - _sizeFilled);
+        bytes[..count].CopyTo(_size.AsSpan(_sizeFilled));
+        _sizeFilled += count;
         if (_sizeFilled == sizeof(int))
         {
             _length = BinaryPrimitives.ReadInt32BigEndian(_size);
@@ -48,28 +49,30 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
             _frame = BytePool.Rent(Math.Min(_length, TrustedBytes));
         }
 
-        return bytes[part..];
+        return bytes[count..];
     }
 
     private ReadOnlySpan<byte> AddToFrame(byte[] frame, ReadOnlySpan<byte> bytes)
     {
-        var part = Math.Min(bytes.Length, _length - _filled);
-        if (_filled + part > frame.Length)
+        var count = Math.Min(bytes.Length, _length - _filled);
+        if (_filled + count > frame.Length)
         {
-            var larger = BytePool.Rent((int)Math.Min(_length, Math.Max(_filled + part, 4L * frame.Length)));
+            var grownSize = Math.Max(_filled + count, GrowthFactor * frame.Length);
+            var larger = BytePool.Rent((int)Math.Min(_length, grownSize));
             frame.AsSpan(0, _filled).CopyTo(larger);
             BytePool.Return(frame);
-            _frame = frame = larger;
+            frame = larger;
+            _frame = larger;
         }
 
-        bytes[..part].CopyTo(frame.AsSpan(_filled));
-        _filled += part;
+        bytes[..count].CopyTo(frame.AsSpan(_filled));
+        _filled += count;
         if (_filled == _length)
         {
             _frame = null;
             completed(frame, _length);
         }
 
-        return bytes[part..];
+        return bytes[count..];
     }
 }

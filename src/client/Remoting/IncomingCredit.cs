@@ -5,11 +5,13 @@ namespace Milena.Remoting;
 /// </summary>
 public sealed class IncomingCredit(int window)
 {
+    private const int ReportsPerWindow = 4;
+
     private long _arrived;
     private long _taken;
     private long _sent;
 
-    /// <summary>What was taken so far.</summary>
+    /// <summary>The total bytes consumed so far.</summary>
     public long TakenBytes => Interlocked.Read(ref _taken);
 
     /// <summary>Checks a piece that has arrived.</summary>
@@ -22,20 +24,26 @@ public sealed class IncomingCredit(int window)
         }
 
         _arrived += piece.Body.Length;
-        return _arrived - TakenBytes > (long)window + Piece.MaxBytes ? $"more than {window} bytes came without waiting until they were taken" : null;
+        var unconsumedBytes = _arrived - TakenBytes;
+        if (unconsumedBytes > (long)window + Piece.MaxBytes)
+        {
+            return $"more than {window} bytes came without waiting until they were taken";
+        }
+
+        return null;
     }
 
     /// <summary>Marks bytes as consumed. Not thread-safe.</summary>
     /// <returns>Whether to report the consumed bytes now, because the sender may soon run out of credit.</returns>
     public bool Take(int bytes)
     {
-        var taken = Interlocked.Add(ref _taken, bytes);
-        if (taken - _sent < window / 4)
+        var consumed = Interlocked.Add(ref _taken, bytes);
+        if (consumed - _sent < window / ReportsPerWindow)
         {
             return false;
         }
 
-        _sent = taken;
+        _sent = consumed;
         return true;
     }
 }

@@ -28,7 +28,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         }
     }
 
-    /// <summary>So many bytes have been put into <see cref="Free"/>. Sends a piece that is full.</summary>
+    /// <summary>Commits bytes that were written to <see cref="Free"/>, and sends the piece if it is full.</summary>
     /// <exception cref="IOException">The session has ended.</exception>
     public ValueTask AdvanceAsync(int bytes)
     {
@@ -60,20 +60,29 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
             return;
         }
 
-        while (!TryTakeCredit(bytes, out var capacity))
+        while (!TryTakeCredit(bytes, out var creditAvailable))
         {
-            await capacity.ConfigureAwait(false);
+            await creditAvailable.ConfigureAwait(false);
         }
 
-        // A small piece is copied out, and its array stays for the next one.
-        var isFull = _filled == _piece.Length;
-        var piece = Piece.Of(_sent - bytes, isFull ? _piece : _piece[.._filled]);
-        _piece = isFull ? [] : _piece;
+        byte[] pieceBytes;
+        if (_filled == _piece.Length)
+        {
+            pieceBytes = _piece;
+            _piece = [];
+        }
+        else
+        {
+            // A partial piece is copied out, so that the buffer can be reused.
+            pieceBytes = _piece[.._filled];
+        }
+
+        var piece = Piece.Of(_sent - bytes, pieceBytes);
         _filled = Piece.HeaderBytes;
         send(piece);
     }
 
-    /// <summary>The other side has taken so many bytes in all.</summary>
+    /// <summary>Records the total bytes that the receiver has consumed, which frees credit.</summary>
     public void Taken(long bytes)
     {
         lock (_gate)
@@ -93,7 +102,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         }
     }
 
-    private bool TryTakeCredit(int bytes, out Task capacity)
+    private bool TryTakeCredit(int bytes, out Task creditAvailable)
     {
         lock (_gate)
         {
@@ -106,11 +115,12 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
             if (_sent == _taken || _sent + bytes - _taken <= window)
             {
                 _sent += bytes;
-                capacity = Task.CompletedTask;
+                creditAvailable = Task.CompletedTask;
                 return true;
             }
 
-            capacity = (_capacity ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            _capacity ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            creditAvailable = _capacity.Task;
             return false;
         }
     }

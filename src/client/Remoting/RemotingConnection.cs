@@ -144,7 +144,12 @@ internal sealed class RemotingConnection : IBrokerConnection
             // Observe a later failure of the abandoned exchange, so that it is not reported as an unobserved exception.
             _ = exchange.ContinueWith(
                 static late => _ = late.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-            throw e is TimeoutException ? new TimeoutException($"The node did not respond to {key} within {timeout}.") : e;
+            if (e is TimeoutException)
+            {
+                throw new TimeoutException($"The node did not respond to {key} within {timeout}.");
+            }
+
+            throw;
         }
 
         try
@@ -203,8 +208,10 @@ internal sealed class RemotingConnection : IBrokerConnection
 
     private void OnResponse(byte[] frame, int length)
     {
-        if (!_pending.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame), out var pending) || !pending.TrySetResult((frame, length)))
+        var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame);
+        if (!_pending.TryRemove(correlationId, out var pending) || !pending.TrySetResult((frame, length)))
         {
+            // The request has timed out or was cancelled.
             BytePool.Return(frame);
         }
     }

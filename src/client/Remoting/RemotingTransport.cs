@@ -40,13 +40,22 @@ public sealed class RemotingTransport : ITransport
     /// </summary>
     /// <exception cref="ArgumentException">The actor system lacks one of them.</exception>
     public RemotingTransport(ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null)
-        : this(systemName, settings) => _given = system.Serialization.FindSerializerForType(typeof(Piece)) is not SessionSerializer
-            ? throw new ArgumentException(
-                $"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.", nameof(system))
-            : ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
-                ? throw new ArgumentException(
-                    "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system))
-                : system;
+        : this(systemName, settings)
+    {
+        if (system.Serialization.FindSerializerForType(typeof(Piece)) is not SessionSerializer)
+        {
+            throw new ArgumentException(
+                $"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.", nameof(system));
+        }
+
+        if (((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope)
+        {
+            throw new ArgumentException(
+                "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system));
+        }
+
+        _given = system;
+    }
 
     /// <inheritdoc/>
     public bool RespondsInOrder => false;
@@ -55,30 +64,40 @@ public sealed class RemotingTransport : ITransport
     public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         var addresses = await ResolveAsync(host, cancellation).ConfigureAwait(false);
-        var system = _given ?? await OwnSystemAsync(LocalAddress(addresses[0], port)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+        var system = _given;
+        if (system is null)
+        {
+            var localAddress = LocalAddress(addresses[0], port);
+            system = await OwnSystemAsync(localAddress).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+        }
+
         // A node responds only under the host name that it is configured with, which is rarely "localhost". So try loopback IP addresses first.
-        var numbers = addresses.Select(address => address.ToString());
-        var names = (IPAddress.IsLoopback(addresses[0]) ? numbers.Append(host) : numbers.Prepend(host)).Distinct(StringComparer.OrdinalIgnoreCase);
-        List<Address> candidates = [.. names.Select(name => new Address("akka.tcp", _systemName, name, port))];
+        var ipAddresses = addresses.Select(address => address.ToString());
+        var names = IPAddress.IsLoopback(addresses[0]) ? ipAddresses.Append(host) : ipAddresses.Prepend(host);
+        var candidates = names
+            .Distinct(StringComparer.OrdinalIgnoreCase)
+            .Select(name => new Address("akka.tcp", _systemName, name, port))
+            .ToList();
         return await RemotingConnection.OpenAsync(system, candidates, clientId, _settings, timeout, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Ends the transport's own actor system. Connections are disposed before.</summary>
     public async ValueTask DisposeAsync()
     {
-        Task<ActorSystem>[] own;
+        Task<ActorSystem>[] ownedSystems;
         lock (_lock)
         {
             _isDisposed = true;
-            own = [.. _own.Values];
+            ownedSystems = [.. _own.Values];
             _own.Clear();
         }
 
-        foreach (var system in own)
+        foreach (var startup in ownedSystems)
         {
             try
             {
-                await (await system.ConfigureAwait(false)).Terminate().WaitAsync(EndTimeout).ConfigureAwait(false);
+                var system = await startup.ConfigureAwait(false);
+                await system.Terminate().WaitAsync(EndTimeout).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or TimeoutException)
             {
@@ -92,7 +111,7 @@ public sealed class RemotingTransport : ITransport
         try
         {
             var addresses = await Dns.GetHostAddressesAsync(host, AddressFamily.InterNetwork, cancellation).ConfigureAwait(false);
-            if (addresses.Length <= 0)
+            if (addresses.Length == 0)
             {
                 throw new IOException($"'{host}' has no IPv4 address, which Akka remoting needs.");
             }
@@ -129,7 +148,13 @@ public sealed class RemotingTransport : ITransport
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return _own.TryGetValue(local, out var known) && !known.IsFaulted ? known : _own[local] = Task.Run(() => Create(local));
+            if (!_own.TryGetValue(local, out var startup) || startup.IsFaulted)
+            {
+                startup = Task.Run(() => Create(local));
+                _own[local] = startup;
+            }
+
+            return startup;
         }
     }
 

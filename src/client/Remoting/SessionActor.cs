@@ -36,19 +36,19 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         public static Close Instance { get; } = new();
     }
 
-    private sealed class AskAgain
+    private sealed class RetryOpen
     {
-        public static AskAgain Instance { get; } = new();
+        public static RetryOpen Instance { get; } = new();
     }
 
-    private sealed class TimeIsUp
+    private sealed class OpenTimedOut
     {
-        public static TimeIsUp Instance { get; } = new();
+        public static OpenTimedOut Instance { get; } = new();
     }
 
-    private sealed class Check
+    private sealed class CheckLiveness
     {
-        public static Check Instance { get; } = new();
+        public static CheckLiveness Instance { get; } = new();
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -62,22 +62,22 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
     {
         Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
-        Timers.StartPeriodicTimer(AskAgain.Instance, AskAgain.Instance, TimeSpan.Zero, _settings.OpenInterval);
-        Timers.StartSingleTimer(TimeIsUp.Instance, TimeIsUp.Instance, _settings.OpenTimeout);
+        Timers.StartPeriodicTimer(RetryOpen.Instance, RetryOpen.Instance, TimeSpan.Zero, _settings.OpenInterval);
+        Timers.StartSingleTimer(OpenTimedOut.Instance, OpenTimedOut.Instance, _settings.OpenTimeout);
     }
 
     protected override void PostStop() => _connection.End(new IOException("The client's actor for the connection has ended."));
 
     private void Opening()
     {
-        Receive<AskAgain>(_ => Ask());
+        Receive<RetryOpen>(_ => Ask());
         Receive<SessionOpened>(opened =>
         {
             var session = Sender;
             var self = Self;
             var requests = new OutgoingPieces(piece => session.Tell(piece, self), opened.Window);
             Timers.CancelAll();
-            Timers.StartPeriodicTimer(Check.Instance, Check.Instance, _settings.SignOfLife);
+            Timers.StartPeriodicTimer(CheckLiveness.Instance, CheckLiveness.Instance, _settings.SignOfLife);
             _lastContact = Now;
             Become(() => Open(session, requests));
             _connection.Opened(requests);
@@ -87,7 +87,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Receive<ActorIdentity>(identity => identity.Subject is null,
             identity => Fail((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
         Receive<AssociationErrorEvent>(error => Fail(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
-        Receive<TimeIsUp>(_ => End(new IOException(
+        Receive<OpenTimedOut>(_ => End(new IOException(
             $"No node responds at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those "
                 + $"of the node's own address (--cluster-listen), and the node must be able to reach this client at {OwnAddress()}.")));
         Receive<Close>(_ => Context.Stop(Self));
@@ -97,30 +97,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private void Open(IActorRef session, OutgoingPieces requests)
     {
-        Receive<Piece>(piece =>
-        {
-            _lastContact = Now;
-            if (_credit.WhyRefused(piece) is { } wrong)
-            {
-                EndBoth(session, wrong);
-                return;
-            }
-
-            try
-            {
-                _connection.Arrived(piece.Body.Span);
-            }
-            catch (InvalidDataException e)
-            {
-                EndBoth(session, e.Message);
-                return;
-            }
-
-            if (_credit.Take(piece.Body.Length))
-            {
-                session.Tell(new BytesTaken(_credit.TakenBytes), Self);
-            }
-        });
+        Receive<Piece>(piece => HandlePiece(session, piece));
         Receive<BytesTaken>(taken =>
         {
             _lastContact = Now;
@@ -132,7 +109,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Receive<SessionOpened>(_ => !Sender.Equals(session), _ => Sender.Tell(new SessionEnded("another node was faster"), Self));
         Receive<AssociationEvent>(
             lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => End(Lost(session)));
-        Receive<Check>(_ =>
+        Receive<CheckLiveness>(_ =>
         {
             session.Tell(new BytesTaken(_credit.TakenBytes), Self);
             if (Now - _lastContact > _settings.MaxSilence)
@@ -149,6 +126,33 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Receive<AssociationEvent>(_ => { });
     }
 
+    private void HandlePiece(IActorRef session, Piece piece)
+    {
+        _lastContact = Now;
+        var violation = _credit.WhyRefused(piece);
+        if (violation is not null)
+        {
+            EndBoth(session, violation);
+            return;
+        }
+
+        try
+        {
+            _connection.Arrived(piece.Body.Span);
+        }
+        catch (InvalidDataException e)
+        {
+            EndBoth(session, e.Message);
+            return;
+        }
+
+        var shouldGrantCredit = _credit.Take(piece.Body.Length);
+        if (shouldGrantCredit)
+        {
+            session.Tell(new BytesTaken(_credit.TakenBytes), Self);
+        }
+    }
+
     private static IOException Lost(IActorRef session) => new($"The connection to {session.Path.Address} is lost.");
 
     private string OwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
@@ -159,8 +163,10 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
     /// </summary>
     private void Ask()
     {
-        List<Address> left = [.. _candidates.Where(candidate => !_failed.Contains(candidate))];
-        var address = left[_asked++ / AttemptsPerNode % left.Count];
+        List<Address> remaining = [.. _candidates.Where(candidate => !_failed.Contains(candidate))];
+        var round = _asked / AttemptsPerNode;
+        _asked++;
+        var address = remaining[round % remaining.Count];
         var gateway = Context.ActorSelection(new RootActorPath(address) / "user" / SessionSettings.GatewayName);
         gateway.Tell(new OpenSession(SessionSettings.MinVersion, SessionSettings.MaxVersion, _settings.Window), Self);
         gateway.Tell(new Identify(address), Self);
@@ -168,7 +174,13 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private void Fail(Address address, string reason)
     {
-        if (_candidates.Contains(address) && _failed.Add(address) && _failed.Count == _candidates.Count)
+        if (!_candidates.Contains(address))
+        {
+            return;
+        }
+
+        var isNewFailure = _failed.Add(address);
+        if (isNewFailure && _failed.Count == _candidates.Count)
         {
             End(new IOException($"{address} cannot be used: {reason.TrimEnd('.')}."));
         }

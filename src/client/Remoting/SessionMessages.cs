@@ -30,8 +30,14 @@ public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 
 /// <summary>The next bytes of one direction of a session, in which Kafka's frames follow each other as on a TCP connection.</summary>
 /// <remarks>
-/// The header is in the same array as the body, so that the array goes to the transport unchanged: u8 header length, i64 position (big-endian). A
-/// later version may extend the header; the extra bytes are skipped.
+/// The header is in the same array as the body, so that the array goes to the transport unchanged.
+/// <code>
+/// byte  type  field
+/// 0     u8    header length, n
+/// 1     i64   position, big-endian
+/// 9           header fields of later versions, which are skipped
+/// n           body
+/// </code>
 /// </remarks>
 public sealed class Piece : ISessionMessage
 {
@@ -64,8 +70,21 @@ public sealed class Piece : ISessionMessage
     }
 
     /// <returns>Null if the bytes are not a valid piece.</returns>
-    internal static Piece? TryRead(byte[] bytes) =>
-        bytes.Length >= HeaderBytes && bytes[0] >= HeaderBytes && bytes[0] <= bytes.Length ? new Piece(bytes) : null;
+    internal static Piece? TryRead(byte[] bytes)
+    {
+        if (bytes.Length < HeaderBytes)
+        {
+            return null;
+        }
+
+        var headerLength = bytes[0];
+        if (headerLength < HeaderBytes || headerLength > bytes.Length)
+        {
+            return null;
+        }
+
+        return new Piece(bytes);
+    }
 
     internal byte[] ToBytes() => _bytes;
 }

@@ -43,7 +43,8 @@ internal sealed partial class BatchCompleter(
         var code = result.Code;
         if (code is ErrorCode.None or ErrorCode.DuplicateSequenceNumber)
         {
-            Acknowledge(queue, batch, code == ErrorCode.None ? result.BaseOffset : -1);
+            var baseOffset = code == ErrorCode.None ? result.BaseOffset : -1;
+            Acknowledge(queue, batch, baseOffset);
         }
         else if (IsDropping)
         {
@@ -125,11 +126,21 @@ internal sealed partial class BatchCompleter(
         batch.Dispose();
     }
 
-    /// <summary>A transaction cannot restart its sequences, so it retries only a batch that has overtaken an earlier one.</summary>
-    private bool IsRetriableSequenceError(PartitionQueue queue, ProducerBatch batch, ErrorCode code) =>
-        options.Idempotent && (transactions is null
-            ? code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch
-            : code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch));
+    private bool IsRetriableSequenceError(PartitionQueue queue, ProducerBatch batch, ErrorCode code)
+    {
+        if (!options.Idempotent)
+        {
+            return false;
+        }
+
+        if (transactions is not null)
+        {
+            // A transaction cannot restart its sequences, so it retries only a batch that has overtaken an earlier one.
+            return code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch);
+        }
+
+        return code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch;
+    }
 
     private void Retry(PartitionQueue queue, ProducerBatch batch, bool isOutOfOrder)
     {
@@ -140,12 +151,12 @@ internal sealed partial class BatchCompleter(
     /// <summary>A broker rejects the whole batch if it rejects one record. Fails only the records that it names, and retries the others.</summary>
     private void Reject(PartitionQueue queue, ProducerBatch batch, BatchResult result)
     {
-        ClientException ErrorOf(string? reason) =>
+        ClientException CreateRejectionError(string? reason) =>
             new(result.Code, $"{queue.Partition} refuses the record: {reason ?? result.Message ?? result.Code.ToString()}");
 
         var errors = (result.RecordErrors ?? [])
             .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.Records).DistinctBy(error => error.BatchIndex)
-            .ToDictionary(error => error.BatchIndex, error => ErrorOf(error.BatchIndexErrorMessage));
+            .ToDictionary(error => error.BatchIndex, error => CreateRejectionError(error.BatchIndexErrorMessage));
         if (errors.Count > 0 && errors.Count < batch.Records && !batch.IsIndivisible)
         {
             ReportFailure(batch, errors.Count, errors[errors.Keys.Min()]);
@@ -155,7 +166,8 @@ internal sealed partial class BatchCompleter(
         }
 
         var hasOneReason = errors.Values.DistinctBy(error => error.Message).Count() == 1;
-        Fail(queue, batch, hasOneReason ? errors.Values.First() : ErrorOf(reason: null));
+        var batchError = hasOneReason ? errors.Values.First() : CreateRejectionError(reason: null);
+        Fail(queue, batch, batchError);
     }
 
     private void Fail(PartitionQueue queue, ProducerBatch batch, ClientException reason)

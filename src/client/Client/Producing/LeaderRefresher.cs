@@ -34,7 +34,8 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
 
     public void StartIfDue()
     {
-        if (_refreshing is null && (_isRequested || cluster.IsStale))
+        var isDue = _isRequested || cluster.IsStale;
+        if (_refreshing is null && isDue)
         {
             _isRequested = false;
             _refreshing = RefreshAsync();
@@ -47,7 +48,12 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
         try
         {
             // A response without a leader causes another refresh, so refreshes are at least one backoff apart.
-            var pause = _refreshedAt is { } last ? cluster.Options.RetryBackoff - time.GetElapsedTime(last) : TimeSpan.Zero;
+            var pause = TimeSpan.Zero;
+            if (_refreshedAt is { } lastRefresh)
+            {
+                pause = cluster.Options.RetryBackoff - time.GetElapsedTime(lastRefresh);
+            }
+
             if (pause > TimeSpan.Zero)
             {
                 await Task.Delay(pause, time, stopping).ConfigureAwait(false);

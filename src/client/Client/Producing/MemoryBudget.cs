@@ -7,14 +7,15 @@ internal sealed class MemoryBudget
 {
     private readonly long _capacity;
     private readonly Lock _lock = new();
-    private readonly Queue<(long Bytes, TaskCompletionSource Capacity)> _waiting = new();
+    private readonly Queue<(long Bytes, TaskCompletionSource Waiter)> _waiting = new();
     private readonly MemoryReservation? _shared;
     private long _free;
 
     /// <param name="shared">Counts the bytes in a node's budget, and lowers the capacity while that is short.</param>
     public MemoryBudget(long capacity, MemoryReservation? shared)
     {
-        _capacity = _free = capacity;
+        _capacity = capacity;
+        _free = capacity;
         _shared = shared;
     }
 
@@ -23,13 +24,13 @@ internal sealed class MemoryBudget
     {
         lock (_lock)
         {
-            var taken = Math.Min(wanted, _capacity);
-            if (_waiting.Count > 0 || !HasSpaceFor(taken))
+            var bytes = Math.Min(wanted, _capacity);
+            if (_waiting.Count > 0 || !HasSpaceFor(bytes))
             {
                 return false;
             }
 
-            Take(taken);
+            Take(bytes);
             return true;
         }
     }
@@ -37,21 +38,21 @@ internal sealed class MemoryBudget
     public ValueTask TakeAsync(long wanted, CancellationToken cancellation)
     {
         // A record that is larger than the whole budget takes all of it, and so is sent alone.
-        var taken = Math.Min(wanted, _capacity);
-        TaskCompletionSource capacity;
+        var bytes = Math.Min(wanted, _capacity);
+        TaskCompletionSource waiter;
         lock (_lock)
         {
-            if (_waiting.Count == 0 && HasSpaceFor(taken))
+            if (_waiting.Count == 0 && HasSpaceFor(bytes))
             {
-                Take(taken);
+                Take(bytes);
                 return ValueTask.CompletedTask;
             }
 
-            capacity = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Enqueue((taken, capacity));
+            waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiting.Enqueue((bytes, waiter));
         }
 
-        return new ValueTask(WaitAsync(capacity, taken, cancellation));
+        return new ValueTask(WaitForSpaceAsync(waiter, cancellation));
     }
 
     public void Return(long given)
@@ -60,10 +61,15 @@ internal sealed class MemoryBudget
         {
             _free += Math.Min(given, _capacity);
             _shared?.Shrink(given);
-            while (_waiting.TryPeek(out var next) && (HasSpaceFor(next.Bytes) || next.Capacity.Task.IsCanceled))
+            while (_waiting.TryPeek(out var next))
             {
+                if (!HasSpaceFor(next.Bytes) && !next.Waiter.Task.IsCanceled)
+                {
+                    break;
+                }
+
                 _waiting.Dequeue();
-                if (next.Capacity.TrySetResult())
+                if (next.Waiter.TrySetResult())
                 {
                     Take(next.Bytes);
                 }
@@ -79,10 +85,10 @@ internal sealed class MemoryBudget
         _shared?.Overdraw(bytes);
     }
 
-    private async Task WaitAsync(TaskCompletionSource capacity, long taken, CancellationToken cancellation)
+    private static async Task WaitForSpaceAsync(TaskCompletionSource waiter, CancellationToken cancellation)
     {
-        await using var giveUp = cancellation.UnsafeRegister(
-            static (buffer, token) => ((TaskCompletionSource)buffer!).TrySetCanceled(token), capacity).ConfigureAwait(false);
-        await capacity.Task.ConfigureAwait(false);
+        await using var registration = cancellation.UnsafeRegister(
+            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), waiter).ConfigureAwait(false);
+        await waiter.Task.ConfigureAwait(false);
     }
 }

@@ -54,14 +54,26 @@ internal readonly ref struct OutgoingRecord
     /// <summary>Whether the caller does not wait until it is acknowledged.</summary>
     public bool IsPosted { get; }
 
-    /// <summary>What it takes of the producer's buffer.</summary>
+    /// <summary>The size that the record reserves in the producer's buffer.</summary>
     public int Bytes { get; }
 
-    public OutgoingRecord With(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers) =>
-        ReferenceEquals(headers, Headers) ? this : new(Key, HasKey, Value, HasValue, headers, Partition, TimestampMs, IsPosted);
+    public OutgoingRecord With(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    {
+        if (ReferenceEquals(headers, Headers))
+        {
+            return this;
+        }
+
+        return new OutgoingRecord(Key, HasKey, Value, HasValue, headers, Partition, TimestampMs, IsPosted);
+    }
 
     /// <summary>Copies the key and value, for a record that must wait before it is added to a batch.</summary>
-    public OwnedRecord Keep() => new(HasKey ? Key.ToArray() : null, HasValue ? Value.ToArray() : null, Headers, Partition, TimestampMs, IsPosted);
+    public OwnedRecord Keep()
+    {
+        var key = HasKey ? Key.ToArray() : null;
+        var value = HasValue ? Value.ToArray() : null;
+        return new OwnedRecord(key, value, Headers, Partition, TimestampMs, IsPosted);
+    }
 }
 
 /// <summary>A record that owns its bytes.</summary>

@@ -170,11 +170,17 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
             if (_retries.Count > 0)
             {
-                return _inFlight.Count > 0 ? null : Leave(TakeFirst(_retries));
+                if (_inFlight.Count > 0)
+                {
+                    return null;
+                }
+
+                return Leave(TakeFirst(_retries));
             }
 
             // Count the in-flight limit from the oldest pending batch, because a broker detects duplicates only among the last few batches.
-            if (_inFlight.Count > 0 && _sent - _inFlight[0].Place >= (_isKnown ? options.MaxInFlight : 1))
+            var maxInFlight = _isKnown ? options.MaxInFlight : 1;
+            if (_inFlight.Count > 0 && _sent - _inFlight[0].Place >= maxInFlight)
             {
                 return null;
             }
@@ -189,11 +195,16 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                 return null;
             }
 
-            var linger = maxLinger < options.Linger ? maxLinger.Value : options.Linger;
-            var left = linger - time.GetElapsedTime(open.CreatedAt, now);
-            if (!hurry && left > TimeSpan.Zero)
+            var linger = options.Linger;
+            if (maxLinger is { } limit && limit < linger)
             {
-                wait = left;
+                linger = limit;
+            }
+
+            var remainingLinger = linger - time.GetElapsedTime(open.CreatedAt, now);
+            if (!hurry && remainingLinger > TimeSpan.Zero)
+            {
+                wait = remainingLinger;
                 return null;
             }
 
@@ -223,9 +234,12 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         lock (_lock)
         {
             _inFlight.Remove(batch);
-            _needsSequences |= isOutOfOrder && !_inFlight.Concat(_retries).Any(other => IsBefore(other, batch));
-            var at = _retries.FindIndex(other => IsBefore(batch, other));
-            _retries.Insert(at < 0 ? _retries.Count : at, batch);
+            if (isOutOfOrder && !_inFlight.Concat(_retries).Any(other => IsBefore(other, batch)))
+            {
+                _needsSequences = true;
+            }
+
+            _retries.Insert(FindRetryIndex(batch), batch);
             _pausedUntil = time.GetTimestamp() + (long)(pause.TotalSeconds * time.TimestampFrequency);
         }
     }
@@ -297,17 +311,17 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         lock (_lock)
         {
             var taken = new List<ProducerBatch>();
-            while (_retries.Count > 0 && (!onlyExpired || IsExpired(_retries[0])))
+            while (_retries.Count > 0 && ShouldTake(_retries[0]))
             {
                 taken.Add(TakeFirst(_retries));
             }
 
-            while (_full.TryPeek(out var full) && (!onlyExpired || IsExpired(full)))
+            while (_full.TryPeek(out var full) && ShouldTake(full))
             {
                 taken.Add(_full.Dequeue());
             }
 
-            if (_open is { } open && (!onlyExpired || IsExpired(open)))
+            if (_open is { } open && ShouldTake(open))
             {
                 taken.Add(open);
                 _open = null;
@@ -316,6 +330,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             _inFlight.AddRange(taken);
             return taken;
         }
+
+        bool ShouldTake(ProducerBatch batch) => !onlyExpired || IsExpired(batch);
     }
 
     /// <summary>All batches without a final result.</summary>
@@ -323,7 +339,13 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     {
         lock (_lock)
         {
-            return [.. _inFlight, .. _retries, .. _full, .. _open is null ? [] : (ProducerBatch[])[_open]];
+            List<ProducerBatch> batches = [.. _inFlight, .. _retries, .. _full];
+            if (_open is not null)
+            {
+                batches.Add(_open);
+            }
+
+            return batches;
         }
     }
 
@@ -337,16 +359,22 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         return first;
     }
 
-    // Sequences have 31 bits, and wrap around.
-    private static bool IsBefore(ProducerBatch one, ProducerBatch other) => (one.BaseSequence - other.BaseSequence) << 1 < 0;
+    // Sequences have 31 bits, and wrap around. The shift moves the sign of the 31-bit difference into the sign bit.
+    private static bool IsBefore(ProducerBatch batch, ProducerBatch other) => (batch.BaseSequence - other.BaseSequence) << 1 < 0;
 
     private bool IsExpired(ProducerBatch batch) => time.GetElapsedTime(batch.CreatedAt) > options.DeliveryTimeout;
 
     private void Replace(ProducerBatch batch, params ReadOnlySpan<ProducerBatch> parts)
     {
         _inFlight.Remove(batch);
-        var at = _retries.FindIndex(other => IsBefore(batch, other));
-        _retries.InsertRange(at < 0 ? _retries.Count : at, parts);
+        _retries.InsertRange(FindRetryIndex(batch), parts);
+    }
+
+    /// <summary>Where to insert a batch so that the retries stay in sequence order.</summary>
+    private int FindRetryIndex(ProducerBatch batch)
+    {
+        var index = _retries.FindIndex(other => IsBefore(batch, other));
+        return index < 0 ? _retries.Count : index;
     }
 
     private ProducerBatch Leave(ProducerBatch batch)

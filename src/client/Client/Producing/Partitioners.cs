@@ -54,6 +54,8 @@ public static class Partitioners
         }
 
         // The absolute value of the signed hash. int.MinValue has none, and is used unchanged as an unsigned number.
-        return (int)((uint)((int)hash < 0 ? -(int)hash : (int)hash) % (uint)partitions);
+        var signedHash = (int)hash;
+        var absoluteHash = signedHash < 0 ? -signedHash : signedHash;
+        return (int)((uint)absoluteHash % (uint)partitions);
     }
 }

@@ -68,9 +68,11 @@ internal sealed class ProduceDispatcher(
         }
         catch (Exception e)
         {
-            var code = e is NotSupportedException or OperationCanceledException or ObjectDisposedException
-                ? ErrorCode.UnsupportedVersion
-                : ErrorCode.UnknownServerError;
+            var code = e switch
+            {
+                NotSupportedException or OperationCanceledException or ObjectDisposedException => ErrorCode.UnsupportedVersion,
+                _ => ErrorCode.UnknownServerError,
+            };
             CompleteAll(batches, new BatchResult(code, e.Message, HasResponse: false));
         }
         finally
@@ -118,9 +120,12 @@ internal sealed class ProduceDispatcher(
         try
         {
             var connection = await connecting.ConfigureAwait(false);
-            return options.Acks == 0
-                ? WriteAsync(connection, request)
-                : connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, cluster.Options.RequestTimeout, cluster.Closing);
+            if (options.Acks == 0)
+            {
+                return WriteAsync(connection, request);
+            }
+
+            return connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, cluster.Options.RequestTimeout, cluster.Closing);
         }
         finally
         {
@@ -154,9 +159,13 @@ internal sealed class ProduceDispatcher(
         foreach (var topic in response.Responses)
         {
             var isTopic = string.IsNullOrEmpty(topic.Name) ? topic.TopicId == topicId : topic.Name == partition.Topic;
-            for (var i = 0; isTopic && i < topic.PartitionResponses.Count; i++)
+            if (!isTopic)
             {
-                var found = topic.PartitionResponses[i];
+                continue;
+            }
+
+            foreach (var found in topic.PartitionResponses)
+            {
                 if (found.Index == partition.Partition)
                 {
                     return new BatchResult(found.ErrorCode, found.ErrorMessage, found.BaseOffset, found.RecordErrors);

@@ -16,15 +16,17 @@ public sealed partial class Producer
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
         var activity = StartSending(topic, ref headers);
         var count = 0;
-        await End(activity, SendAsync()).ConfigureAwait(false);
+        await End(activity, AppendRunAndWaitAsync()).ConfigureAwait(false);
         return count;
 
-        async ValueTask<RecordPosition> SendAsync()
+        async ValueTask<RecordPosition> AppendRunAndWaitAsync()
         {
             var run = TakeRun(key, records);
             count = run.Count;
-            var last = await AccumulatorOf(topic, run[0].Use()).AppendRunAsync(run, cancellation).ConfigureAwait(false);
-            return await new ValueTask<RecordPosition>(last.Batch, last.Index).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+            var accumulator = AccumulatorOf(topic, run[0].Use());
+            var last = await accumulator.AppendRunAsync(run, cancellation).ConfigureAwait(false);
+            var acknowledgement = new ValueTask<RecordPosition>(last.Batch, last.Index);
+            return await acknowledgement.AsTask().WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
@@ -35,8 +37,8 @@ public sealed partial class Producer
         List<OwnedRecord> run = [];
         foreach (var (value, headers, timestampMs) in records.Take(ProducerBatch.MaxRecords))
         {
-            var traced = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
-            var record = new OutgoingRecord(key, hasKey: true, value, value is not null, traced, partition: null, timestampMs, isPosted: false);
+            var tracedHeaders = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
+            var record = new OutgoingRecord(key, hasKey: true, value, value is not null, tracedHeaders, partition: null, timestampMs, isPosted: false);
             bytes += record.Bytes;
             if (run.Count > 0 && bytes > maxBytes)
             {

@@ -60,9 +60,10 @@ public sealed partial class Producer
     {
         var accumulator = AccumulatorOf(topic);
         var activity = StartSending(topic, ref headers);
-        return End(activity, new ValueTask<RecordPosition>(AppendAndWaitAsync(accumulator, MakeScheduleAsync(), cancellation)));
+        var sending = AppendAndWaitAsync(accumulator, CreateScheduleRecordAsync(), cancellation);
+        return End(activity, new ValueTask<RecordPosition>(sending));
 
-        async Task<OwnedRecord> MakeScheduleAsync()
+        async Task<OwnedRecord> CreateScheduleRecordAsync()
         {
             var (target, partitions) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
             var preparing = PreparationOf(target, key, value, keys, values, headers, cancellation) ?? Task.CompletedTask;
@@ -70,6 +71,7 @@ public sealed partial class Producer
                 .ConfigureAwait(false);
             if (id is not null)
             {
+                // The id becomes the key in the schedule topic, and the record's own key moves to a header.
                 record = record with { Key = Encoding.UTF8.GetBytes(id), Headers = [.. record.Headers!, new(Schedules.KeyHeader, record.Key)] };
             }
 

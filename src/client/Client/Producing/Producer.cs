@@ -38,7 +38,7 @@ public sealed partial class Producer : IAsyncDisposable
 
         if (_options is { TransactionalId: { } id })
         {
-            if (!_options.Idempotent || id.Length <= 0)
+            if (!_options.Idempotent || id.Length == 0)
             {
                 throw new ArgumentException(
                     $"A {nameof(ProducerOptions.TransactionalId)} is not empty, and needs {nameof(ProducerOptions.Idempotent)}.");
@@ -63,11 +63,14 @@ public sealed partial class Producer : IAsyncDisposable
     public Task<Transaction> BeginTransactionAsync(CancellationToken cancellation = default)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        return _transactions?.BeginAsync(this, cancellation)
-            ?? throw new InvalidOperationException(
+        if (_transactions is null)
+        {
+            throw new InvalidOperationException(
                 $"This producer has no transactions: give it a {nameof(ProducerOptions.TransactionalId)} in its options.");
-    }
+        }
 
+        return _transactions.BeginAsync(this, cancellation);
+    }
 
     /// <summary>
     /// Sends one record. The records of a partition are written in the order of the calls, whether or not a call waits for those before it.
@@ -175,7 +178,11 @@ public sealed partial class Producer : IAsyncDisposable
             _isDisposed = true;
             try
             {
-                await (_transactions?.Open?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+                if (_transactions?.Open is { } transaction)
+                {
+                    await transaction.DisposeAsync().ConfigureAwait(false);
+                }
+
                 await FlushAsync().ConfigureAwait(false);
             }
             catch (ClientException e)
@@ -230,7 +237,11 @@ public sealed partial class Producer : IAsyncDisposable
     {
         if (PreparationOf(topic, key, value, keys, values, headers, cancellation) is { } preparing)
         {
-            headers = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
+            if (ClientTelemetry.IsTracing)
+            {
+                headers = ClientTelemetry.WithTrace(headers);
+            }
+
             var record = MakeAsync(preparing, topic, key, value, keys, values, headers, partition, TimeOf(timestamp), isPosted: true);
             return new ValueTask(AccumulatorOf(topic).AppendAsync(record, cancellation));
         }
@@ -242,10 +253,22 @@ public sealed partial class Producer : IAsyncDisposable
     /// <returns>Null when the record can be written at once, as almost all can.</returns>
     private static Task? PreparationOf<TKey, TValue>(
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
-        CancellationToken cancellation) =>
-        Preparation.Both(
-            keys is IRecordSerde<TKey> ? Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation) : null,
-            values is IRecordSerde<TValue> ? Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation) : null);
+        CancellationToken cancellation)
+    {
+        Task? keyPreparation = null;
+        if (keys is IRecordSerde<TKey>)
+        {
+            keyPreparation = Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation);
+        }
+
+        Task? valuePreparation = null;
+        if (values is IRecordSerde<TValue>)
+        {
+            valuePreparation = Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation);
+        }
+
+        return Preparation.Both(keyPreparation, valuePreparation);
+    }
 
     private async Task<OwnedRecord> MakeAsync<TKey, TValue>(
         Task preparing,
@@ -260,9 +283,9 @@ public sealed partial class Producer : IAsyncDisposable
         bool isPosted)
     {
         await preparing.ConfigureAwait(false);
-        return Make(headers);
+        return SerializeRecord(headers);
 
-        OwnedRecord Make(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+        OwnedRecord SerializeRecord(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
         {
             using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
             var record = bytes.Use(headers, partition, timestampMs, isPosted);
@@ -271,8 +294,15 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    private ValueTask<RecordPosition> SendAsync(string topic, in OutgoingRecord record, CancellationToken cancellation) =>
-        ClientTelemetry.IsTracing ? SendTraced(topic, record, cancellation) : SendUntraced(topic, record, cancellation);
+    private ValueTask<RecordPosition> SendAsync(string topic, in OutgoingRecord record, CancellationToken cancellation)
+    {
+        if (ClientTelemetry.IsTracing)
+        {
+            return SendTraced(topic, record, cancellation);
+        }
+
+        return SendUntraced(topic, record, cancellation);
+    }
 
     private ValueTask<RecordPosition> SendTraced(string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
@@ -295,8 +325,13 @@ public sealed partial class Producer : IAsyncDisposable
     /// <summary>Starts an activity if tracing is on, and adds the trace context to the record's headers.</summary>
     private static Activity? StartSending(string topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
-        var activity = ClientTelemetry.IsTracing ? ClientTelemetry.StartSending(topic) : null;
-        headers = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
+        if (!ClientTelemetry.IsTracing)
+        {
+            return null;
+        }
+
+        var activity = ClientTelemetry.StartSending(topic);
+        headers = ClientTelemetry.WithTrace(headers);
         return activity;
     }
 
@@ -340,14 +375,24 @@ public sealed partial class Producer : IAsyncDisposable
         }
 
         var written = new ValueTask<RecordPosition>(appended.Batch, appended.Index);
-        return cancellation.CanBeCanceled ? new ValueTask<RecordPosition>(written.AsTask().WaitAsync(cancellation)) : written;
+        if (!cancellation.CanBeCanceled)
+        {
+            return written;
+        }
+
+        return new ValueTask<RecordPosition>(written.AsTask().WaitAsync(cancellation));
     }
 
     private ValueTask PostAsync(string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
         var accumulator = AccumulatorOf(topic, record);
         var traced = ClientTelemetry.IsTracing ? record.With(ClientTelemetry.WithTrace(record.Headers)) : record;
-        return accumulator.TryAppend(traced, out _) ? ValueTask.CompletedTask : new ValueTask(accumulator.AppendAsync(traced.Keep(), cancellation));
+        if (accumulator.TryAppend(traced, out _))
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return new ValueTask(accumulator.AppendAsync(traced.Keep(), cancellation));
     }
 
     private static async Task<RecordPosition> AppendAndWaitAsync(

@@ -19,7 +19,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     private readonly TaskCompletionSource<BatchPart[]> _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<BatchPart> _parts = [];
     private readonly Lock _lock = new();
-    private (ProducerBatch Whole, IReadOnlyList<int> Places)? _origin;
+
+    /// <summary>For a sub-batch: the batch that it was split from, and the index of each of its records there.</summary>
+    private (ProducerBatch Parent, IReadOnlyList<int> Indexes)? _origin;
     private int _decided;
     private Memory<byte> _bytes;
     private bool _isShared;
@@ -106,8 +108,18 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     {
         lock (_lock)
         {
-            _bytes = _bytes.IsEmpty ? _builder.Seal() : _isShared ? _bytes.ToArray() : _bytes;
-            RecordBatchHeader.SetProducer(_bytes.Span, producerId, producerEpoch, producerId < 0 ? RecordBatchHeader.None : BaseSequence);
+            if (_bytes.IsEmpty)
+            {
+                _bytes = _builder.Seal();
+            }
+            else if (_isShared)
+            {
+                // An earlier attempt may still use the bytes, so change a copy.
+                _bytes = _bytes.ToArray();
+            }
+
+            var baseSequence = producerId < 0 ? RecordBatchHeader.None : BaseSequence;
+            RecordBatchHeader.SetProducer(_bytes.Span, producerId, producerEpoch, baseSequence);
             return _bytes;
         }
     }
@@ -126,9 +138,10 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
         var half = Records / 2;
-        var first = Part(place => place < half);
-        var second = Part(place => place >= half);
-        (first.Memory, second.Memory) = (Memory, 0);
+        var first = Part(index => index < half);
+        var second = Part(index => index >= half);
+        first.Memory = Memory;
+        second.Memory = 0;
         first.BaseSequence = BaseSequence;
         second.BaseSequence = BaseSequence < 0 ? -1 : RecordBatchHeader.AddSequence(BaseSequence, half);
         return (first, second);
@@ -139,21 +152,21 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <returns>A batch of the remaining records. Its result becomes their result in this batch.</returns>
     public ProducerBatch FailSome(IReadOnlyDictionary<int, ClientException> failures)
     {
-        var others = Part(place => !failures.ContainsKey(place));
-        others.Memory = Memory;
-        others.BaseSequence = BaseSequence;
-        foreach (var (place, failure) in failures)
+        var remaining = Part(index => !failures.ContainsKey(index));
+        remaining.Memory = Memory;
+        remaining.BaseSequence = BaseSequence;
+        foreach (var (index, failure) in failures)
         {
-            Take(new BatchPart(place, 1, -1, failure));
+            Take(new BatchPart(First: index, Records: 1, BaseOffset: -1, failure));
         }
 
-        return others;
+        return remaining;
     }
 
     /// <param name="baseOffset">-1 where the broker does not say.</param>
-    public void Complete(long baseOffset) => Take(new BatchPart(0, Records, baseOffset, null));
+    public void Complete(long baseOffset) => Take(new BatchPart(First: 0, Records, baseOffset, Failure: null));
 
-    public void Fail(ClientException reason) => Take(new BatchPart(0, Records, -1, reason));
+    public void Fail(ClientException reason) => Take(new BatchPart(First: 0, Records, BaseOffset: -1, reason));
 
     public void Dispose()
     {
@@ -166,17 +179,26 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         }
     }
 
-    public ValueTaskSourceStatus GetStatus(short token) => !_written.Task.IsCompleted ? ValueTaskSourceStatus.Pending
-        : PartOf(token).Failure is null ? ValueTaskSourceStatus.Succeeded
-        : ValueTaskSourceStatus.Faulted;
+    public ValueTaskSourceStatus GetStatus(short token)
+    {
+        if (!_written.Task.IsCompleted)
+        {
+            return ValueTaskSourceStatus.Pending;
+        }
+
+        return PartOf(token).Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
+    }
 
     public RecordPosition GetResult(short token)
     {
         var part = PartOf(token);
-        return part.Failure is { } failure
+        if (part.Failure is { } failure)
+        {
             // Each caller gets an exception of its own: a stack trace is written into it where it is thrown.
-            ? throw new ClientException(failure.Code, failure.Message, failure.InnerException)
-            : new RecordPosition(_partition.Topic, _partition.Partition, part.BaseOffset < 0 ? -1 : part.BaseOffset + token - part.First);
+            throw new ClientException(failure.Code, failure.Message, failure.InnerException);
+        }
+
+        return new RecordPosition(_partition.Topic, _partition.Partition, part.GetOffset(token));
     }
 
     public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
@@ -193,69 +215,89 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         }
     }
 
-    private ProducerBatch Part(Func<int, bool> isIn)
+    private ProducerBatch Part(Func<int, bool> includesRecord)
     {
-        var places = new List<int>();
-        var part = new ProducerBatch(_partition, _options, CreatedAt, UncompressedBytes / 2) { _origin = (this, places) };
+        var parentIndexes = new List<int>();
+        var subBatch = new ProducerBatch(_partition, _options, CreatedAt, UncompressedBytes / 2) { _origin = (this, parentIndexes) };
         var records = new RecordReader(_builder.Records);
         var firstTimestamp = RecordBatchHeader.TryRead(_bytes.Span, out var header) == ErrorCode.None ? header.BaseTimestamp : 0;
-        for (var place = 0; records.TryRead(out var record); place++)
+        for (var index = 0; records.TryRead(out var record); index++)
         {
-            if (isIn(place))
+            if (includesRecord(index))
             {
-                part.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.Of(record), null,
+                subBatch.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.Of(record), null,
                     firstTimestamp + record.TimestampDelta, HasPosted));
-                places.Add(place);
+                parentIndexes.Add(index);
             }
         }
 
-        return part;
+        return subBatch;
     }
 
     private BatchPart PartOf(short token)
     {
         var parts = _written.Task.GetAwaiter().GetResult();
-        var from = 0;
-        var to = parts.Length - 1;
-        while (from < to)
+
+        // Binary search for the last part that starts at or before the record.
+        var low = 0;
+        var high = parts.Length - 1;
+        while (low < high)
         {
-            var middle = (from + to + 1) / 2;
-            (from, to) = parts[middle].First <= token ? (middle, to) : (from, middle - 1);
+            var middle = (low + high + 1) / 2;
+            if (parts[middle].First <= token)
+            {
+                low = middle;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
 
-        return parts[from];
+        return parts[low];
     }
 
     private void Take(BatchPart part)
     {
-        BatchPart[]? all = null;
+        BatchPart[]? allParts = null;
         lock (_lock)
         {
             _parts.Add(part);
             _decided += part.Records;
             if (_decided == Records)
             {
-                _parts.Sort(static (one, other) => one.First - other.First);
-                all = [.. _parts];
+                _parts.Sort(static (left, right) => left.First - right.First);
+                allParts = [.. _parts];
             }
         }
 
-        if (all is not null)
+        if (allParts is not null)
         {
-            _written.TrySetResult(all);
+            _written.TrySetResult(allParts);
         }
 
-        if (_origin is var (whole, places))
+        if (_origin is { } origin)
         {
-            // Report records that were adjacent in the original batch as one part.
-            for (int from = part.First, end = part.First + part.Records, to; from < end; from = to)
+            ReportToParent(part, origin.Parent, origin.Indexes);
+        }
+    }
+
+    /// <summary>Reports each run of records that were adjacent in the parent batch as one part.</summary>
+    private static void ReportToParent(BatchPart part, ProducerBatch parent, IReadOnlyList<int> parentIndexes)
+    {
+        var partEnd = part.First + part.Records;
+        var runStart = part.First;
+        while (runStart < partEnd)
+        {
+            var runEnd = runStart + 1;
+            while (runEnd < partEnd && parentIndexes[runEnd] == parentIndexes[runEnd - 1] + 1)
             {
-                for (to = from + 1; to < end && places[to] == places[to - 1] + 1; to++)
-                {
-                }
-
-                whole.Take(new BatchPart(places[from], to - from, part.BaseOffset < 0 ? -1 : part.BaseOffset + from - part.First, part.Failure));
+                runEnd++;
             }
+
+            var run = new BatchPart(parentIndexes[runStart], runEnd - runStart, part.GetOffset(runStart), part.Failure);
+            parent.Take(run);
+            runStart = runEnd;
         }
     }
 }
@@ -263,4 +305,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 /// <summary>The result for a range of a batch's records. It covers the whole batch, unless the batch was split.</summary>
 /// <param name="First">The index of the first record in the batch.</param>
 /// <param name="BaseOffset">The offset of the first one; -1 where the broker does not say.</param>
-internal readonly record struct BatchPart(int First, int Records, long BaseOffset, ClientException? Failure);
+internal readonly record struct BatchPart(int First, int Records, long BaseOffset, ClientException? Failure)
+{
+    /// <summary>The offset of the record with this index in the batch; -1 if unknown.</summary>
+    public long GetOffset(int index) => BaseOffset < 0 ? -1 : BaseOffset + index - First;
+}

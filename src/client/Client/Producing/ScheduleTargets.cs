@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Knows the targets of schedule topics. Any other topic would show a record at once, whatever its headers say. Thread-safe.</summary>
+/// <summary>Caches the targets of schedule topics, and rejects other topics, which would deliver a record at once whatever its headers say. Thread-safe.</summary>
 internal sealed class ScheduleTargets(ClusterLink cluster)
 {
     /// <summary>A topic keeps its target for life, so only a new id needs a new request.</summary>
@@ -19,20 +19,31 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
         }
 
         var view = await cluster.TopicAsync(topic, cancellation).ConfigureAwait(false);
-        return (await Find(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false), view.Partitions.Length);
+        var target = await Find(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false);
+        return (target, view.Partitions.Length);
     }
 
-    private Task<string> Find(string topic, Guid id) =>
-        _known.TryGetValue(topic, out var known) && known.TopicId == id && known.Target is { IsFaulted: false, IsCanceled: false }
-            ? known.Target
-            : (_known[topic] = (id, RequestAsync(topic))).Item2;
+    private Task<string> Find(string topic, Guid id)
+    {
+        if (_known.TryGetValue(topic, out var cached)
+            && cached.TopicId == id
+            && cached.Target is { IsFaulted: false, IsCanceled: false })
+        {
+            return cached.Target;
+        }
+
+        var request = RequestAsync(topic);
+        _known[topic] = (id, request);
+        return request;
+    }
 
     private async Task<string> RequestAsync(string topic)
     {
         var resource = ConfigResource.Topic(topic);
         var configs = await new AdminClient(cluster).DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cluster.Closing)
             .ConfigureAwait(false);
-        if (configs[resource].GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 } target)
+        var target = configs[resource].GetValueOrDefault(Schedules.TargetSetting)?.Value;
+        if (string.IsNullOrEmpty(target))
         {
             throw new ClientException(
                 ErrorCode.InvalidTopicException,

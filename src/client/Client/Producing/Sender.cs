@@ -41,7 +41,11 @@ internal sealed partial class Sender : IAsyncDisposable
     {
         var logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
         _cluster = cluster;
-        _deletedAfter = options.UnknownPartitionTimeout < MinDeletedAfter ? MinDeletedAfter : options.UnknownPartitionTimeout;
+        if (options.UnknownPartitionTimeout is { } timeout)
+        {
+            _deletedAfter = timeout < MinDeletedAfter ? MinDeletedAfter : timeout;
+        }
+
         _transactions = transactions;
         _leaders = new LeaderRefresher(cluster, _signal, _stopping.Token);
         Completer = new BatchCompleter(cluster, options, memory, transactions, _leaders, logger);
@@ -93,7 +97,12 @@ internal sealed partial class Sender : IAsyncDisposable
 
             FailDeleted();
             var maySend = _active.Count == 0 || await TryPrepareAsync().ConfigureAwait(false);
-            var wait = maySend ? SendDue() : _cluster.Options.RetryBackoff;
+            var wait = _cluster.Options.RetryBackoff;
+            if (maySend)
+            {
+                wait = SendDue();
+            }
+
             await _signal.WaitAsync(wait, _stopping.Token).ConfigureAwait(false);
         }
     }
@@ -120,24 +129,36 @@ internal sealed partial class Sender : IAsyncDisposable
         }
 
         var time = _cluster.Options.Time;
-        var before = _missingSince;
+        var previouslyMissing = _missingSince;
         _checkedView = view;
         _missingSince = [];
         foreach (var queue in _active)
         {
-            var isMissing = view.Topics.TryGetValue(queue.Partition.Topic, out var topic)
-                ? topic.Find(queue.Partition.Partition) is null
-                : view.Problems.GetValueOrDefault(queue.Partition.Topic) == ErrorCode.UnknownTopicOrPartition;
-            var since = before.GetValueOrDefault(queue, time.GetTimestamp());
-            if (isMissing && time.GetElapsedTime(since) >= _deletedAfter)
+            if (!IsPartitionMissing(view, queue.Partition))
+            {
+                continue;
+            }
+
+            var since = previouslyMissing.GetValueOrDefault(queue, time.GetTimestamp());
+            if (time.GetElapsedTime(since) >= _deletedAfter.Value)
             {
                 Completer.FailWaiting([queue], new ClientException(ErrorCode.UnknownTopicOrPartition, $"{queue.Partition} no longer exists."));
             }
-            else if (isMissing)
+            else
             {
                 _missingSince[queue] = since;
             }
         }
+    }
+
+    private static bool IsPartitionMissing(ClusterView view, TopicPartition partition)
+    {
+        if (view.Topics.TryGetValue(partition.Topic, out var topic))
+        {
+            return topic.Find(partition.Partition) is null;
+        }
+
+        return view.Problems.GetValueOrDefault(partition.Topic) == ErrorCode.UnknownTopicOrPartition;
     }
 
     /// <summary>Looks after what sending needs: the partition leaders, and a producer id.</summary>
@@ -176,7 +197,16 @@ internal sealed partial class Sender : IAsyncDisposable
             return;
         }
 
-        var producerId = _transactions is null ? await UnseenProducerIdAsync(waiting).ConfigureAwait(false) : _transactions.Identity;
+        (long Id, short Epoch)? producerId;
+        if (_transactions is null)
+        {
+            producerId = await UnseenProducerIdAsync(waiting).ConfigureAwait(false);
+        }
+        else
+        {
+            producerId = _transactions.Identity;
+        }
+
         if (producerId is null)
         {
             // No transaction is open. Sending these batches would open one that is never ended.
@@ -267,7 +297,8 @@ internal sealed partial class Sender : IAsyncDisposable
             }
 
             queue.SetLeader(leader);
-            var batch = queue.TakeDue(Volatile.Read(ref _flushes) > 0, out var dueIn, maxLinger);
+            var isFlushing = Volatile.Read(ref _flushes) > 0;
+            var batch = queue.TakeDue(isFlushing, out var dueIn, maxLinger);
             if (batch is not null)
             {
                 ref var batches = ref CollectionsMarshal.GetValueRefOrAddDefault(byLeader, leader, out _);

@@ -54,10 +54,10 @@ internal readonly ref struct SerializedRecord
     private static void Write<T>(
         string topic, bool isKey, T value, ISerde<T> serde, ArrayBufferWriter<byte> bytes, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
-        if (serde is IRecordSerde<T> ofRecord)
+        if (serde is IRecordSerde<T> recordSerde)
         {
             var part = new RecordPart(topic, isKey, headers);
-            ofRecord.Write(value, bytes, ref part);
+            recordSerde.Write(value, bytes, ref part);
             headers = part.Headers;
         }
         else

@@ -6,6 +6,10 @@ internal sealed class StickyPartition
 {
     /// <summary>A slow producer changes the partition after this many bytes, even though its batches never get full.</summary>
     private const int EnoughBytes = 16_384;
+    private const int MaxPartitionsOnStack = 256;
+
+    /// <summary>Stands for the queue length of a partition without a leader.</summary>
+    private const int NoLeader = -1;
 
     private int _partition = -1;
     private int _bytes;
@@ -23,44 +27,64 @@ internal sealed class StickyPartition
         return _partition;
     }
 
-    private bool IsDone(PartitionQueue? queue, int recordBytes) =>
-        queue is not null && (queue.IsFullFor(recordBytes) || (_bytes >= EnoughBytes && !queue.IsCollecting));
+    private bool IsDone(PartitionQueue? queue, int recordBytes)
+    {
+        if (queue is null)
+        {
+            return false;
+        }
+
+        if (queue.IsFullFor(recordBytes))
+        {
+            return true;
+        }
+
+        return _bytes >= EnoughBytes && !queue.IsCollecting;
+    }
 
     /// <summary>
     /// Picks a random partition that has a leader. Partitions with fewer waiting batches are more likely, so a slow broker gets less (KIP-794).
     /// </summary>
     private static int Choose(TopicView topic, Func<int, PartitionQueue?> queueOf)
     {
-        var partitions = topic.Partitions;
-        Span<int> waiting = partitions.Length <= 256 ? stackalloc int[partitions.Length] : new int[partitions.Length];
-        var max = 0;
-        var led = 0;
-        for (var i = 0; i < partitions.Length; i++)
+        var count = topic.Partitions.Length;
+        Span<int> queueLengths = count <= MaxPartitionsOnStack ? stackalloc int[count] : new int[count];
+        var maxQueueLength = 0;
+        for (var i = 0; i < count; i++)
         {
-            waiting[i] = partitions[i].Leader < 0 ? -1 : queueOf(i)?.Waiting ?? 0;
-            max = Math.Max(max, waiting[i]);
-            led += waiting[i] < 0 ? 0 : 1;
+            if (topic.Partitions[i].Leader < 0)
+            {
+                queueLengths[i] = NoLeader;
+                continue;
+            }
+
+            queueLengths[i] = queueOf(i)?.Waiting ?? 0;
+            maxQueueLength = Math.Max(maxQueueLength, queueLengths[i]);
         }
 
-        if (led == 0)
+        var totalWeight = 0L;
+        foreach (var queueLength in queueLengths)
         {
-            return Random.Shared.Next(partitions.Length);
+            totalWeight += GetWeight(queueLength, maxQueueLength);
         }
 
-        var total = 0L;
-        foreach (var number in waiting)
+        if (totalWeight == 0)
         {
-            total += number < 0 ? 0 : max + 1 - number;
+            // No partition has a leader.
+            return Random.Shared.Next(count);
         }
 
-        var left = Random.Shared.NextInt64(total);
+        var remainingWeight = Random.Shared.NextInt64(totalWeight);
         for (var i = 0; ; i++)
         {
-            left -= waiting[i] < 0 ? 0 : max + 1 - waiting[i];
-            if (left < 0)
+            remainingWeight -= GetWeight(queueLengths[i], maxQueueLength);
+            if (remainingWeight < 0)
             {
                 return i;
             }
         }
     }
+
+    private static int GetWeight(int queueLength, int maxQueueLength) =>
+        queueLength == NoLeader ? 0 : maxQueueLength + 1 - queueLength;
 }

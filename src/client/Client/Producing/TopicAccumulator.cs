@@ -26,8 +26,14 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         ProducerBatch? closed;
         lock (_lock)
         {
-            if (!_last.IsCompleted || !cluster.View.Topics.TryGetValue(topic, out var view) || record.Partition >= view.Partitions.Length
-                || !memory.TryTake(record.Bytes))
+            if (!_last.IsCompleted || !cluster.View.Topics.TryGetValue(topic, out var view))
+            {
+                appended = default;
+                return false;
+            }
+
+            var isPartitionUnknown = record.Partition is { } partition && partition >= view.Partitions.Length;
+            if (isPartitionUnknown || !memory.TryTake(record.Bytes))
             {
                 appended = default;
                 return false;
@@ -86,13 +92,13 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         cancellation.ThrowIfCancellationRequested();
     }
 
-    private async Task<Appended> AppendAfterAsync(Task before, Task<OwnedRecord> making, long calledAt, CancellationToken cancellation)
+    private async Task<Appended> AppendAfterAsync(Task previousAppend, Task<OwnedRecord> pendingRecord, long calledAt, CancellationToken cancellation)
     {
-        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await previousAppend.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         try
         {
             cancellation.ThrowIfCancellationRequested();
-            var record = await making.ConfigureAwait(false);
+            var record = await pendingRecord.ConfigureAwait(false);
             var view = await cluster.TopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
             if (record.Partition is { } partition && partition >= view.Partitions.Length)
             {

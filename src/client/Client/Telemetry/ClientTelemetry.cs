@@ -77,10 +77,19 @@ public static class ClientTelemetry
             return null;
         }
 
-        var topic = records.All(record => record.Topic == records[0].Topic) ? records[0].Topic : null;
-        var links = records.Select(record => SenderOf(record.Headers)).Where(sender => sender != default).Select(sender => new ActivityLink(sender));
-        return Source.StartActivity(topic is null ? "process" : $"process {topic}", ActivityKind.Consumer, default(ActivityContext), links: links)
-            ?.SetTag(System, Kafka).SetTag(Operation, "process").SetTag(Destination, topic).SetTag("messaging.batch.message_count", records.Count);
+        var hasSingleTopic = records.All(record => record.Topic == records[0].Topic);
+        var topic = hasSingleTopic ? records[0].Topic : null;
+        var name = topic is null ? "process" : $"process {topic}";
+        var links = records
+            .Select(record => SenderOf(record.Headers))
+            .Where(context => context != default)
+            .Select(context => new ActivityLink(context));
+        var activity = Source.StartActivity(name, ActivityKind.Consumer, default(ActivityContext), links: links);
+        activity?.SetTag(System, Kafka)
+            .SetTag(Operation, "process")
+            .SetTag(Destination, topic)
+            .SetTag("messaging.batch.message_count", records.Count);
+        return activity;
     }
 
     /// <summary>The attributes of a group's work on records of a topic.</summary>
@@ -98,10 +107,10 @@ public static class ClientTelemetry
             return headers;
         }
 
-        var more = new List<KeyValuePair<string, byte[]?>>(headers ?? []);
-        DistributedContextPropagator.Current.Inject(current, more,
+        var tracedHeaders = new List<KeyValuePair<string, byte[]?>>(headers ?? []);
+        DistributedContextPropagator.Current.Inject(current, tracedHeaders,
             static (headers, name, value) => ((List<KeyValuePair<string, byte[]?>>)headers!).Add(new(name, Encoding.UTF8.GetBytes(value))));
-        return more;
+        return tracedHeaders;
     }
 
     internal static void RecordSent(TopicPartition partition, int records, TimeSpan took)
@@ -129,7 +138,8 @@ public static class ClientTelemetry
         var tags = new TagList { { System, Kafka }, { Operation, "commit" }, { Group, group } };
         if (error is not null)
         {
-            tags.Add("error.type", error is ClientException known ? known.Code.ToString() : error.GetType().FullName);
+            var errorType = error is ClientException clientError ? clientError.Code.ToString() : error.GetType().FullName;
+            tags.Add("error.type", errorType);
         }
 
         Duration.Record(took.TotalSeconds, tags);
@@ -157,15 +167,19 @@ public static class ClientTelemetry
                 {
                     var topic = position.Partition.Topic;
                     var index = position.Partition.Partition.ToString(CultureInfo.InvariantCulture);
-                    KeyValuePair<string, object?>[] all = [.. tags, new(Destination, topic), new(Partition, index)];
-                    yield return new Measurement<long>(lag, all);
+                    KeyValuePair<string, object?>[] partitionTags = [.. tags, new(Destination, topic), new(Partition, index)];
+                    yield return new Measurement<long>(lag, partitionTags);
                 }
             }
         }
     }
 
-    private static ActivityContext SenderOf(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
-        ActivityContext.TryParse(Find(headers, "traceparent"), Find(headers, "tracestate"), isRemote: true, out var sender) ? sender : default;
+    private static ActivityContext SenderOf(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var traceParent = Find(headers, "traceparent");
+        var traceState = Find(headers, "tracestate");
+        return ActivityContext.TryParse(traceParent, traceState, isRemote: true, out var context) ? context : default;
+    }
 
     private static string? Find(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
     {

@@ -63,8 +63,15 @@ public sealed class Transaction : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
     public Task AddOffsetsAsync(
-        ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
-        offsets.Count == 0 ? Task.CompletedTask : _id.AddOffsetsAsync(this, group, offsets, cancellation);
+        ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default)
+    {
+        if (offsets.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        return _id.AddOffsetsAsync(this, group, offsets, cancellation);
+    }
 
     /// <summary>Waits until all records are written, and makes them visible. From this call on the transaction takes no more of them.</summary>
     /// <remarks>A call that is cancelled or gets no response may have committed. Call it again, or <see cref="AbortAsync"/>, to find out.</remarks>

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A producer's hold on its transactional id: at most one transaction at a time, each with an epoch of its own (KIP-890).</summary>
+/// <summary>The transaction state of a producer: at most one transaction at a time, each with an epoch of its own (KIP-890).</summary>
 internal sealed partial class TransactionalId(ClusterLink cluster, string name, TimeSpan timeout) : IDisposable
 {
     private const string Feature = "transaction.version";
@@ -103,7 +103,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 _hasContent = false;
                 _isEnding = false;
                 _isDropping = false;
-                return _open = new Transaction(producer, this);
+                _open = new Transaction(producer, this);
+                return _open;
             }
         }
         finally
@@ -259,14 +260,21 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                     ThrowIfFailed();
                 }
 
-                (hasContent, identity) = (_hasContent, _identity!.Value);
+                hasContent = _hasContent;
+                identity = _identity!.Value;
             }
 
             // An empty transaction is unknown to the coordinator, so it needs no EndTxn request.
-            var (next, isCommitted) = hasContent ? await SettleAsync(identity, commit, cancellation).ConfigureAwait(false) : (identity, commit);
+            var nextIdentity = identity;
+            var isCommitted = commit;
+            if (hasContent)
+            {
+                (nextIdentity, isCommitted) = await SettleAsync(identity, commit, cancellation).ConfigureAwait(false);
+            }
+
             lock (_lock)
             {
-                _identity = next;
+                _identity = nextIdentity;
                 _open = null;
                 _isDropping = true;
             }
@@ -296,20 +304,17 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     public void Dispose() => _mutex.Dispose();
 
     private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic TopicOf(
-        IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic) => new()
+        IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic)
+    {
+        var partitions = topic.Select(pair => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
         {
-            Name = topic.Key,
-            Partitions =
-        [
-            .. topic.Select(pair => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
-            {
-                PartitionIndex = pair.Key.Partition,
-                CommittedOffset = pair.Value.Offset,
-                CommittedLeaderEpoch = pair.Value.LeaderEpoch,
-                CommittedMetadata = pair.Value.Metadata,
-            }),
-        ],
-        };
+            PartitionIndex = pair.Key.Partition,
+            CommittedOffset = pair.Value.Offset,
+            CommittedLeaderEpoch = pair.Value.LeaderEpoch,
+            CommittedMetadata = pair.Value.Metadata,
+        });
+        return new() { Name = topic.Key, Partitions = [.. partitions] };
+    }
 
     /// <summary>Another producer has the transactional id now, or the coordinator has forgotten it.</summary>
     private static bool IsTakenOver(ErrorCode code) =>
@@ -374,13 +379,15 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         _requestedOutcomes.Add(commit);
         try
         {
-            return (await ReportEndAsync(identity, commit, cancellation).ConfigureAwait(false), commit);
+            var next = await ReportEndAsync(identity, commit, cancellation).ConfigureAwait(false);
+            return (next, IsCommitted: commit);
         }
         catch (ClientException e) when (IsTakenOver(e.Code) && _requestedOutcomes.Contains(!commit))
         {
             // The coordinator gives the same error if it has executed the earlier request with the opposite outcome. Repeating that
             // request then succeeds.
-            return (await ReportEndAsync(identity, !commit, cancellation).ConfigureAwait(false), !commit);
+            var next = await ReportEndAsync(identity, !commit, cancellation).ConfigureAwait(false);
+            return (next, IsCommitted: !commit);
         }
     }
 
@@ -392,19 +399,23 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             async () =>
             {
                 using var response = await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
-                return response.Message.ErrorCode == ErrorCode.None
-                    ? (response.Message.ProducerId, response.Message.ProducerEpoch)
-                    : throw new ClientException(response.Message.ErrorCode,
-                        $"The transaction of '{name}' cannot be {(commit ? "committed" : "aborted")}: {response.Message.ErrorCode}.");
+                var code = response.Message.ErrorCode;
+                if (code != ErrorCode.None)
+                {
+                    var outcome = commit ? "committed" : "aborted";
+                    throw new ClientException(code, $"The transaction of '{name}' cannot be {outcome}: {code}.");
+                }
+
+                return (response.Message.ProducerId, response.Message.ProducerEpoch);
             },
             cancellation);
     }
 
     private void ThrowIfLost()
     {
-        if (_lost is { } lost)
+        if (_lost is { } error)
         {
-            throw new ClientException(lost.Code, $"This producer can send nothing more as '{name}': {lost.Message}", lost);
+            throw new ClientException(error.Code, $"This producer can send nothing more as '{name}': {error.Message}", error);
         }
     }
 
