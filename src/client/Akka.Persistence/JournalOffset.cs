@@ -14,12 +14,21 @@ public sealed class JournalOffset : Offset
 
     /// <summary>Reads what <see cref="ToString"/> has returned.</summary>
     /// <exception cref="FormatException">The text is something else.</exception>
-    public static JournalOffset Parse(string text) => new(
-    [
-        .. text.Split(',').Select(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
-            ? offset
-            : throw new FormatException($"'{text}' is no offset of a Milena journal, which has a number for each partition, such as '12,0,7'.")),
-    ]);
+    public static JournalOffset Parse(string text)
+    {
+        List<long> offsets = [];
+        foreach (var part in text.Split(','))
+        {
+            if (!long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
+            {
+                throw new FormatException($"'{text}' is no offset of a Milena journal, which has a number for each partition, such as '12,0,7'.");
+            }
+
+            offsets.Add(offset);
+        }
+
+        return new JournalOffset([.. offsets]);
+    }
 
     /// <summary>Orders by how many records were passed, so the offsets of a query rise, also after it was resumed.</summary>
     /// <exception cref="InvalidOperationException">The other offset is of another type.</exception>

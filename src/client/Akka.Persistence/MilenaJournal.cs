@@ -37,7 +37,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         await foreach (var stored in events.ConfigureAwait(false))
         {
             recoveryCallback(await stored.DeserializeAsync(_store.Payloads, CancellationToken.None).ConfigureAwait(false));
-            if (++replayed == max)
+            replayed++;
+            if (replayed == max)
             {
                 return;
             }
@@ -70,16 +71,20 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     {
         var writes = messages.ToList();
         var rejections = new Exception?[writes.Count];
-        await Task.WhenAll(writes.Index().GroupBy(write => write.Item.PersistenceId).Select(async ofId =>
+        var writesById = writes.Index().GroupBy(write => write.Item.PersistenceId);
+        await Task.WhenAll(writesById.Select(WriteGroupAsync)).ConfigureAwait(false);
+        return rejections.ToImmutableList();
+
+        async Task WriteGroupAsync(IGrouping<string, (int Index, AtomicWrite Item)> group)
         {
-            var actor = _store.Incarnations.Of(_caller.Value?.Actor, ofId.Key);
-            var results = await _store.Writer.WriteAsync(actor, [.. ofId.Select(write => write.Item)], cancellationToken).ConfigureAwait(false);
-            foreach (var (write, rejection) in ofId.Zip(results))
+            var actor = _store.Incarnations.Of(_caller.Value?.Actor, group.Key);
+            var groupWrites = group.Select(write => write.Item).ToList();
+            var results = await _store.Writer.WriteAsync(actor, groupWrites, cancellationToken).ConfigureAwait(false);
+            foreach (var (write, rejection) in group.Zip(results))
             {
                 rejections[write.Index] = rejection;
             }
-        })).ConfigureAwait(false);
-        return rejections.ToImmutableList();
+        }
     }
 
     /// <inheritdoc/>

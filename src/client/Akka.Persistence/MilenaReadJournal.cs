@@ -113,9 +113,13 @@ public sealed class MilenaReadJournal :
         StoredEvent stored, Offset before, Offset after, CancellationToken cancellation)
     {
         var persistent = await stored.DeserializeAsync(_store.Payloads, cancellation).ConfigureAwait(false);
-        var events = _adapters.Get(persistent.Payload.GetType()).FromJournal(persistent.Payload, persistent.Manifest).Events.ToList();
-        return events.Select((adapted, index) => new EventEnvelope(
-            index == events.Count - 1 ? after : before, persistent.PersistenceId, persistent.SequenceNr, adapted, persistent.Timestamp,
-            [.. stored.Tags]));
+        var adapter = _adapters.Get(persistent.Payload.GetType());
+        var events = adapter.FromJournal(persistent.Payload, persistent.Manifest).Events.ToList();
+        return events.Select((adapted, index) =>
+        {
+            var offset = index == events.Count - 1 ? after : before;
+            return new EventEnvelope(
+                offset, persistent.PersistenceId, persistent.SequenceNr, adapted, persistent.Timestamp, [.. stored.Tags]);
+        });
     }
 }

@@ -31,27 +31,48 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
         _store.Snapshots.LoadAsync(_store.Incarnations.Of(Sender, persistenceId), entry => Matches(criteria, entry), cancellationToken);
 
     /// <inheritdoc/>
-    protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
+    protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
+    {
         // Another incarnation can store an event under a rejected number, which the snapshot would hide.
-        _store.Incarnations.Of(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr)
-            ? Task.FromException(new InvalidOperationException(
-                $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."))
-            : _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+        if (_store.Incarnations.Of(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr))
+        {
+            return Task.FromException(new InvalidOperationException(
+                $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."));
+        }
+
+        return _store.Snapshots.SaveAsync(metadata, snapshot, cancellationToken);
+    }
 
     /// <inheritdoc/>
-    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _failedSaves.Remove(metadata)
-        ? Task.CompletedTask
-        : _store.Snapshots.DeleteAsync(
-            metadata.PersistenceId,
-            // An actor that deletes by sequence number gives no time.
-            entry => entry.SequenceNr == metadata.SequenceNr && (metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks),
-            cancellationToken);
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
+    {
+        if (_failedSaves.Remove(metadata))
+        {
+            return Task.CompletedTask;
+        }
+
+        return _store.Snapshots.DeleteAsync(metadata.PersistenceId, MatchesMetadata, cancellationToken);
+
+        bool MatchesMetadata(Snapshots.Entry entry)
+        {
+            // An actor that deletes by sequence number gives no timestamp.
+            var matchesTimestamp = metadata.Timestamp.Ticks == 0 || entry.Ticks <= metadata.Timestamp.Ticks;
+            return entry.SequenceNr == metadata.SequenceNr && matchesTimestamp;
+        }
+    }
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         _store.Snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
 
-    private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry) =>
-        entry.SequenceNr >= criteria.MinSequenceNr && entry.SequenceNr <= criteria.MaxSequenceNr
-        && entry.Ticks >= (criteria.MinTimestamp?.Ticks ?? 0) && entry.Ticks <= criteria.MaxTimeStamp.Ticks;
+    private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry)
+    {
+        if (entry.SequenceNr < criteria.MinSequenceNr || entry.SequenceNr > criteria.MaxSequenceNr)
+        {
+            return false;
+        }
+
+        var minTicks = criteria.MinTimestamp?.Ticks ?? 0;
+        return entry.Ticks >= minTicks && entry.Ticks <= criteria.MaxTimeStamp.Ticks;
+    }
 }

@@ -60,7 +60,11 @@ public sealed class PersistenceOptions
     /// <param name="name">Identifies the type in the topic. Null for the type's name without its namespace.</param>
     /// <exception cref="ArgumentException">The name or the type was added already, or the type is abstract.</exception>
     public PersistenceOptions Add<T>(ISerde<T> serde, string? name = null)
-        where T : notnull => Add(typeof(T), name ?? typeof(T).Name, () => new NamedType<T>(name ?? typeof(T).Name, serde));
+        where T : notnull
+    {
+        var typeName = name ?? typeof(T).Name;
+        return Add(typeof(T), typeName, () => new NamedType<T>(typeName, serde));
+    }
 
     internal PersistenceOptions AddJson(Type type, string name) => Add(type, name, () => NamedType.Json(type, name));
 
@@ -80,7 +84,9 @@ public sealed class PersistenceOptions
             throw new ArgumentException($"{type} cannot be added as '{name}': the type or the name was added already.");
         }
 
-        _byName[name] = _byType[type] = create();
+        var namedType = create();
+        _byType[type] = namedType;
+        _byName[name] = namedType;
         return this;
     }
 }

@@ -90,14 +90,21 @@ internal static class PersistenceSection
                 options.AkkaSerialization = value.GetBoolean();
                 break;
             case "json-types":
-                foreach (var (name, type) in (value.GetObject() ?? throw new FormatException("It must be a section.")).Items)
-                {
-                    options.AddJson(Type.GetType(type.GetString()) ?? throw new FormatException($"There is no type '{type.GetString()}'."), name);
-                }
-
+                AddJsonTypes(value, options);
                 break;
             default:
                 throw new FormatException("There is no such setting.");
+        }
+    }
+
+    private static void AddJsonTypes(HoconValue value, PersistenceOptions options)
+    {
+        var section = value.GetObject() ?? throw new FormatException("It must be a section.");
+        foreach (var (name, setting) in section.Items)
+        {
+            var typeName = setting.GetString();
+            var type = Type.GetType(typeName) ?? throw new FormatException($"There is no type '{typeName}'.");
+            options.AddJson(type, name);
         }
     }
 }

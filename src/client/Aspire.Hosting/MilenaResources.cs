@@ -31,8 +31,8 @@ public static class MilenaResources
             .WithHttpEndpoint(name: MilenaResource.Health)
             .WithArgs(
                 "start", "--data", Path.GetFullPath(data ?? Path.Combine("obj", "milena", name), builder.AppHostDirectory),
-                "--listen", AddressOf(MilenaResource.Kafka), "--console-listen", AddressOf(MilenaResource.Console),
-                "--registry-listen", AddressOf(MilenaResource.Registry), "--metrics-listen", AddressOf(MilenaResource.Health),
+                "--listen", GetListenAddress(MilenaResource.Kafka), "--console-listen", GetListenAddress(MilenaResource.Console),
+                "--registry-listen", GetListenAddress(MilenaResource.Registry), "--metrics-listen", GetListenAddress(MilenaResource.Health),
                 "--cluster-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
                 "--set", "group.initial.rebalance.delay.ms=0")
             .WithHttpHealthCheck("/health/ready", endpointName: MilenaResource.Health)
@@ -41,7 +41,7 @@ public static class MilenaResources
             .WithUrlForEndpoint(MilenaResource.Health, url => url.DisplayLocation = UrlDisplayLocation.DetailsOnly)
             .ExcludeFromManifest();
 
-        ReferenceExpression AddressOf(string endpoint) =>
+        ReferenceExpression GetListenAddress(string endpoint) =>
             ReferenceExpression.Create($"127.0.0.1:{new EndpointReference(resource, endpoint).Property(EndpointProperty.TargetPort)}");
     }
 }

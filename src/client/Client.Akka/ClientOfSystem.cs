@@ -57,9 +57,13 @@ public static class ClientOfSystem
         public override ClientExtension CreateExtension(ExtendedActorSystem system)
         {
             var setup = system.Settings.Setup.Get<ClientSetup>();
-            return new ClientExtension(setup.HasValue ? setup.Value.Client ?? Connect(system, setup.Value)
-                : ServiceOf<MilenaClient>(system)
-                ?? Connect(system, Configured(system)));
+            if (setup.HasValue)
+            {
+                return new ClientExtension(setup.Value.Client ?? Connect(system, setup.Value));
+            }
+
+            var client = ServiceOf<MilenaClient>(system) ?? Connect(system, Configured(system));
+            return new ClientExtension(client);
         }
 
         private static ClientSetup Configured(ActorSystem system)
@@ -71,21 +75,27 @@ public static class ClientOfSystem
                         + $"or as the section {HoconSection.Client} of its configuration.");
             }
 
-            return HoconSection.Read(system, HoconSection.Client, path: null, static section => new ClientSetup(
-                section.Text("bootstrap.servers")
-                    ?? throw new ConfigurationException($"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing."),
-                section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
+            return HoconSection.Read(system, HoconSection.Client, path: null, static section =>
+            {
+                var addresses = section.Text("bootstrap.servers")
+                    ?? throw new ConfigurationException($"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing.");
+                var options = section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
                 {
                     Security = section.Security(),
                     Producer = section.Apply(KafkaSettings.OfProducer, new ProducerOptions()),
-                }));
+                };
+                return new ClientSetup(addresses, options);
+            });
         }
 
         private static MilenaClient Connect(ExtendedActorSystem system, ClientSetup setup)
         {
-            var options = setup.Options.Logs is NullLoggerFactory && ServiceOf<ILoggerFactory>(system) is { } logs
-                ? setup.Options with { Logs = logs }
-                : setup.Options;
+            var options = setup.Options;
+            if (options.Logs is NullLoggerFactory && ServiceOf<ILoggerFactory>(system) is { } logs)
+            {
+                options = options with { Logs = logs };
+            }
+
             var client = MilenaClient.Connect(setup.Addresses, options);
             CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "milena-client", async () =>
             {
@@ -96,8 +106,10 @@ public static class ClientOfSystem
         }
 
         private static T? ServiceOf<T>(ActorSystem system)
-            where T : class => system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } setup
-                ? setup.Value.DependencyResolver.GetService<T>()
-                : null;
+            where T : class
+        {
+            var setup = system.Settings.Setup.Get<DependencyResolverSetup>();
+            return setup.HasValue ? setup.Value.DependencyResolver.GetService<T>() : null;
+        }
     }
 }

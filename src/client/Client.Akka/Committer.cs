@@ -21,9 +21,9 @@ public sealed record CommitterSettings
     /// <exception cref="ConfigurationException">That section does not exist, a key is unknown, or a value is wrong.</exception>
     public static CommitterSettings Create(ActorSystem system, string? path = null)
     {
-        var usual = new CommitterSettings();
+        var defaults = new CommitterSettings();
         return HoconSection.Read(system, HoconSection.Committer, path, section =>
-            usual with { MaxBatch = section.Number("max-batch", usual.MaxBatch), MaxInterval = section.Time("max-interval", usual.MaxInterval) });
+            defaults with { MaxBatch = section.Number("max-batch", defaults.MaxBatch), MaxInterval = section.Time("max-interval", defaults.MaxInterval) });
     }
 }
 

@@ -40,13 +40,13 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static ConsumerSettings<TKey, TValue> Create(ActorSystem system, string? path = null)
     {
-        var usual = new ConsumerSettings<TKey, TValue>(system.GetMilenaClient(), Group: null);
-        return HoconSection.Read(system, HoconSection.Consumer, path, section => usual with
+        var defaults = new ConsumerSettings<TKey, TValue>(system.GetMilenaClient(), Group: null);
+        return HoconSection.Read(system, HoconSection.Consumer, path, section => defaults with
         {
             Group = section.Text("group.id"),
-            Options = section.Apply(KafkaSettings.OfConsumer, usual.Options),
-            StopTimeout = section.Time("stop-timeout", usual.StopTimeout),
-            RevokeTimeout = section.Time("wait-close-partition", usual.RevokeTimeout),
+            Options = section.Apply(KafkaSettings.OfConsumer, defaults.Options),
+            StopTimeout = section.Time("stop-timeout", defaults.StopTimeout),
+            RevokeTimeout = section.Time("wait-close-partition", defaults.RevokeTimeout),
         });
     }
 }

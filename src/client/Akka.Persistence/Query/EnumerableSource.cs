@@ -41,11 +41,11 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
 
         public override void OnPull()
         {
-            if (_ready is { } moved)
+            if (_ready is { } read)
             {
                 _ready = null;
                 // An error waits for demand, so that it does not overtake the processing of the last element. Here it fails the stage.
-                moved.GetAwaiter().GetResult();
+                read.GetAwaiter().GetResult();
                 Push(_outlet, _elements.Current);
                 Move();
             }
@@ -55,27 +55,27 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
 
         private void Move()
         {
-            var moving = _elements.MoveNextAsync().AsTask();
-            _moving = moving;
-            if (moving.IsCompleted)
+            var read = _elements.MoveNextAsync().AsTask();
+            _moving = read;
+            if (read.IsCompleted)
             {
-                OnMoved(moving);
+                OnMoved(read);
             }
             else
             {
-                _ = moving.ContinueWith(_onMoved, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                _ = read.ContinueWith(_onMoved, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             }
         }
 
-        private void OnMoved(Task<bool> moved)
+        private void OnMoved(Task<bool> read)
         {
-            if (moved is { IsCompletedSuccessfully: true, Result: false })
+            if (read is { IsCompletedSuccessfully: true, Result: false })
             {
                 CompleteStage();
                 return;
             }
 
-            _ready = moved;
+            _ready = read;
             if (IsAvailable(_outlet))
             {
                 OnPull();

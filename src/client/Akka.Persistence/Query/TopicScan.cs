@@ -20,36 +20,36 @@ internal static class TopicScan
         TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
         var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, Reading);
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
-        var next = await StartAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
-        var ends = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
-        if (partitions.Any(partition => next[partition.Partition] > ends[partition]))
+        var nextOffsets = await StartAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
+        if (partitions.Any(partition => nextOffsets[partition.Partition] > endOffsets[partition]))
         {
             throw new ArgumentException($"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
         }
 
-        var unread = partitions.Where(partition => isLive || next[partition.Partition] < ends[partition]).ToHashSet();
-        consumer.Assign(unread.ToDictionary(partition => partition, partition => next[partition.Partition]));
+        var unread = partitions.Where(partition => isLive || nextOffsets[partition.Partition] < endOffsets[partition]).ToHashSet();
+        consumer.Assign(unread.ToDictionary(partition => partition, partition => nextOffsets[partition.Partition]));
         while (unread.Count > 0)
         {
             foreach (var record in await consumer.PollAsync(cancellation).ConfigureAwait(false))
             {
-                if (!isLive && record.Offset >= ends[record.TopicPartition])
+                if (!isLive && record.Offset >= endOffsets[record.TopicPartition])
                 {
                     continue;
                 }
 
                 var stored = new StoredEvent(record);
-                var before = matches(stored) ? new JournalOffset([.. next]) : null;
-                next[record.Partition] = record.Offset + 1;
+                var before = matches(stored) ? new JournalOffset([.. nextOffsets]) : null;
+                nextOffsets[record.Partition] = record.Offset + 1;
                 if (before is not null)
                 {
-                    yield return (stored, before, new JournalOffset([.. next]));
+                    yield return (stored, before, new JournalOffset([.. nextOffsets]));
                 }
             }
 
             if (!isLive)
             {
-                var finished = unread.Where(partition => consumer.Position(partition) >= ends[partition]).ToList();
+                var finished = unread.Where(partition => consumer.Position(partition) >= endOffsets[partition]).ToList();
                 consumer.Unassign(finished);
                 unread.ExceptWith(finished);
             }

@@ -40,6 +40,11 @@ internal sealed class Deletions(Topics topics)
     {
         var page = await topics.Keys.ReadLatestAsync<string, string>(topics.State, KeyOf(persistenceId), cancellation: cancellation)
             .ConfigureAwait(false);
-        return page.Records is [var last] ? (long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture), page.Version) : (0, KeyVersion.None);
+        if (page.Records is not [var last])
+        {
+            return (0, KeyVersion.None);
+        }
+
+        return (long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture), page.Version);
     }
 }

@@ -14,7 +14,8 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        var from = Math.Max(fromSequenceNr, (deletedTo ?? await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false)) + 1);
+        var deletionMark = deletedTo ?? await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
+        var from = Math.Max(fromSequenceNr, deletionMark + 1);
         if (from > toSequenceNr)
         {
             yield break;
@@ -85,8 +86,14 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         {
             var middle = low + ((high - low) / 2);
             var page = await ReadPageAsync(middle, maxRecords: 1).ConfigureAwait(false);
-            StoredEvent? found = page.Records is [var record] ? new StoredEvent(record) : null;
-            if (found is not { } stored || stored.SequenceNr > sequenceNr)
+            if (page.Records is not [var record])
+            {
+                high = middle;
+                continue;
+            }
+
+            var stored = new StoredEvent(record);
+            if (stored.SequenceNr > sequenceNr)
             {
                 high = middle;
             }

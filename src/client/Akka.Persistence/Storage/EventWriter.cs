@@ -158,16 +158,24 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
         var page = await topics.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
             .ConfigureAwait(false);
-        var head = page.Records is [var last] ? new Head(new StoredEvent(last).SequenceNr, page.Version) : new Head(0, KeyVersion.None);
+        var head = page.Records switch
+        {
+            [var last] => new Head(new StoredEvent(last).SequenceNr, page.Version),
+            _ => new Head(0, KeyVersion.None),
+        };
         Remember(persistenceId, head);
         return head;
     }
 
     private void Remember(string persistenceId, Head head)
     {
-        if (!_heads.ContainsKey(persistenceId) && Interlocked.Increment(ref _addedHeads) % MaxHeads == 0)
+        if (!_heads.ContainsKey(persistenceId))
         {
-            _heads.Clear();
+            var addedHeads = Interlocked.Increment(ref _addedHeads);
+            if (addedHeads % MaxHeads == 0)
+            {
+                _heads.Clear();
+            }
         }
 
         _heads[persistenceId] = head;
@@ -192,7 +200,11 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
         public void Add(AtomicWrite write, List<KeyRecord<byte[]>> records, long bytes)
         {
-            FirstSequenceNr = Records.Count == 0 ? write.LowestSequenceNr : FirstSequenceNr;
+            if (Records.Count == 0)
+            {
+                FirstSequenceNr = write.LowestSequenceNr;
+            }
+
             LastSequenceNr = write.HighestSequenceNr;
             Records.AddRange(records);
             Bytes += bytes;

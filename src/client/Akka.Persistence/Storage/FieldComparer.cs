@@ -26,7 +26,12 @@ internal static class FieldComparer
     {
         var left = JsonSerializer.SerializeToUtf8Bytes(first, Options);
         var right = JsonSerializer.SerializeToUtf8Bytes(second, Options);
-        return left.AsSpan().SequenceEqual(right) ? null : PathOfDifference(JsonNode.Parse(left), JsonNode.Parse(right), "$");
+        if (left.AsSpan().SequenceEqual(right))
+        {
+            return null;
+        }
+
+        return PathOfDifference(JsonNode.Parse(left), JsonNode.Parse(right), "$");
     }
 
     private static string? PathOfDifference(JsonNode? left, JsonNode? right, string path) => (left, right) switch
@@ -52,16 +57,16 @@ internal static class FieldComparer
         type.OnSerializing = null;
         type.OnSerialized = null;
         type.Properties.Clear();
-        Add("class", typeof(string), ClassOf);
+        AddProperty("class", typeof(string), ClassOf);
         foreach (var (field, member) in FieldsOf(type.Type))
         {
-            Add($"{member.DeclaringType!.Name}.{member.Name}", field.FieldType, field.GetValue);
+            AddProperty($"{member.DeclaringType!.Name}.{member.Name}", field.FieldType, field.GetValue);
         }
 
-        void Add(string name, Type of, Func<object, object?> get)
+        void AddProperty(string name, Type propertyType, Func<object, object?> getter)
         {
-            var property = type.CreateJsonPropertyInfo(of, name);
-            property.Get = get;
+            var property = type.CreateJsonPropertyInfo(propertyType, name);
+            property.Get = getter;
             type.Properties.Add(property);
         }
     }
@@ -74,13 +79,17 @@ internal static class FieldComparer
             return;
         }
 
-        var lost = FieldsOf(type.Type).Select(found => found.Member).FirstOrDefault(member =>
-            member is PropertyInfo { GetMethod.IsPublic: true } or FieldInfo { IsPublic: true }
-            && member.DeclaringType!.Namespace?.Split('.') is not ["System", ..]);
+        var lost = FieldsOf(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
         if (lost is not null)
         {
             throw new JsonException($"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
         }
+    }
+
+    private static bool IsPublicApplicationMember(MemberInfo member)
+    {
+        var isPublic = member is PropertyInfo { GetMethod.IsPublic: true } or FieldInfo { IsPublic: true };
+        return isPublic && member.DeclaringType!.Namespace?.Split('.') is not ["System", ..];
     }
 
     /// <returns>Each field with its automatic property, or else with itself. Members that are ignored or have a converter are left out.</returns>
@@ -90,9 +99,11 @@ internal static class FieldComparer
         {
             foreach (var field in owner.GetFields(Declared).Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
             {
-                var member = Array.Find<MemberInfo>(owner.GetProperties(Declared), each => field.Name == $"<{each.Name}>k__BackingField") ?? field;
-                if (member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.Always
-                    && !member.IsDefined(typeof(JsonConverterAttribute)))
+                MemberInfo? autoProperty = Array.Find(
+                    owner.GetProperties(Declared), property => field.Name == $"<{property.Name}>k__BackingField");
+                var member = autoProperty ?? field;
+                var isIgnored = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.Always;
+                if (!isIgnored && !member.IsDefined(typeof(JsonConverterAttribute)))
                 {
                     yield return (field, member);
                 }

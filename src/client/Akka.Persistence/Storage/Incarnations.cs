@@ -32,7 +32,12 @@ internal sealed class Incarnations
     /// <returns>A blank one if the actor is unknown, or asks about another persistence id than its own.</returns>
     public Incarnation Of(IActorRef? actor, string persistenceId)
     {
-        var known = actor is null ? null : _byActor.GetValue(actor, _ => new Incarnation(persistenceId));
-        return known?.PersistenceId == persistenceId ? known : new Incarnation(persistenceId);
+        if (actor is null)
+        {
+            return new Incarnation(persistenceId);
+        }
+
+        var incarnation = _byActor.GetValue(actor, _ => new Incarnation(persistenceId));
+        return incarnation.PersistenceId == persistenceId ? incarnation : new Incarnation(persistenceId);
     }
 }

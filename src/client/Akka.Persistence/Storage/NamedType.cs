@@ -22,16 +22,23 @@ internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
     {
     }
 
-    public override ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation) =>
-        serde is IRecordSerde<T> ofRecord ? ofRecord.PrepareToWriteAsync((T)payload, PartOf(topic), cancellation) : default;
+    public override ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation)
+    {
+        if (serde is not IRecordSerde<T> recordSerde)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return recordSerde.PrepareToWriteAsync((T)payload, PartOf(topic), cancellation);
+    }
 
     public override KeyRecord<byte[]> Write(object payload, string topic)
     {
         var part = PartOf(topic);
         var bytes = new ArrayBufferWriter<byte>();
-        if (serde is IRecordSerde<T> ofRecord)
+        if (serde is IRecordSerde<T> recordSerde)
         {
-            ofRecord.Write((T)payload, bytes, ref part);
+            recordSerde.Write((T)payload, bytes, ref part);
         }
         else
         {

@@ -20,25 +20,25 @@ internal sealed class PlainJson<T> : ISerde<T>
     /// <exception cref="JsonException">The value would be read as another one.</exception>
     public void Write(T value, IBufferWriter<byte> destination)
     {
-        var written = JsonSerializer.SerializeToUtf8Bytes(value, _options);
-        var read = Read(written);
+        var json = JsonSerializer.SerializeToUtf8Bytes(value, _options);
+        var copy = Read(json);
         // This also runs the getters of the copy, so that both values have filled the same caches when their fields are compared.
-        var again = JsonSerializer.SerializeToUtf8Bytes(read, _options);
-        if (!written.AsSpan().SequenceEqual(again) && !JsonNode.DeepEquals(JsonNode.Parse(written), JsonNode.Parse(again)))
+        var copyJson = JsonSerializer.SerializeToUtf8Bytes(copy, _options);
+        if (!json.AsSpan().SequenceEqual(copyJson) && !JsonNode.DeepEquals(JsonNode.Parse(json), JsonNode.Parse(copyJson)))
         {
             throw new JsonException(
                 $"A {typeof(T).Name} would not be read as it is written. "
                     + "Give each public member a setter, a parameter of the [JsonConstructor], or [JsonIgnore].");
         }
 
-        if (FieldComparer.FindDifference(value, read) is { } path)
+        if (FieldComparer.FindDifference(value, copy) is { } path)
         {
             throw new JsonException(
                 $"A {typeof(T).Name} would be read with another value at {path}. Make that member public, or give a cache's field [JsonIgnore]. "
                     + "A subclass needs [JsonDerivedType] with a discriminator, and a member of type object needs a more exact type.");
         }
 
-        destination.Write(written);
+        destination.Write(json);
     }
 
     public T Read(ReadOnlySpan<byte> bytes) =>

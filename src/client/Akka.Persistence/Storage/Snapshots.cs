@@ -19,66 +19,76 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private KeyClient Keys => topics.Keys;
 
-    public Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation) => _queue.RunAsync(
-        metadata.PersistenceId,
-        async () =>
-        {
-            await topics.OpenAsync(metadata.PersistenceId, cancellation).ConfigureAwait(false);
-            await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
-            var record = payloads.Write(snapshot, topics.State);
-            List<Entry> attempts = [];
-            do
-            {
-                // A conflict may answer the retry of an append that has succeeded. Another actor system may have deleted those parts since.
-                attempts.Add(await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false));
-            }
-            while (!await TryUpdateAsync(metadata.PersistenceId, entries => With(entries, attempts[^1]), cancellation).ConfigureAwait(false));
+    public Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation) =>
+        _queue.RunAsync(metadata.PersistenceId, () => WriteSnapshotAsync(metadata, snapshot, cancellation));
 
-            await DeletePartsAsync(attempts.SkipLast(1), cancellation).ConfigureAwait(false);
-        });
-
-    public Task DeleteAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
-        persistenceId,
-        async () =>
-        {
-            while (!await TryUpdateAsync(persistenceId, entries => [.. entries.Where(entry => !matches(entry))], cancellation).ConfigureAwait(false))
-            {
-                // The next attempt reads the changed list.
-            }
-        });
+    public Task DeleteAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation) =>
+        _queue.RunAsync(persistenceId, () => DeleteMatchingAsync(persistenceId, matches, cancellation));
 
     /// <returns>The matching snapshot with the highest sequence number; null if there is none.</returns>
-    public Task<SelectedSnapshot?> LoadAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) => _queue.RunAsync(
-        actor.PersistenceId,
-        async () =>
+    public Task<SelectedSnapshot?> LoadAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) =>
+        _queue.RunAsync(actor.PersistenceId, () => ReadLatestMatchingAsync(actor, matches, cancellation));
+
+    private async Task WriteSnapshotAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation)
+    {
+        await topics.OpenAsync(metadata.PersistenceId, cancellation).ConfigureAwait(false);
+        await payloads.PrepareAsync(snapshot, topics.State, cancellation).ConfigureAwait(false);
+        var record = payloads.Write(snapshot, topics.State);
+        List<Entry> attempts = [];
+        var isListed = false;
+        while (!isListed)
         {
-            var persistenceId = actor.PersistenceId;
-            await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-            // A later mark may rely on a snapshot that this load does not see.
-            actor.DeletedTo = await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
-            for (Entry? incomplete = null; ;)
+            // Each attempt writes new parts: a conflict may answer the retry of an append that has succeeded, and
+            // another actor system may have deleted those parts since.
+            var entry = await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false);
+            attempts.Add(entry);
+            isListed = await TryUpdateAsync(metadata.PersistenceId, entries => With(entries, entry), cancellation).ConfigureAwait(false);
+        }
+
+        await DeletePartsAsync(attempts.SkipLast(1), cancellation).ConfigureAwait(false);
+    }
+
+    private async Task DeleteMatchingAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation)
+    {
+        while (!await TryUpdateAsync(persistenceId, RemoveMatching, cancellation).ConfigureAwait(false))
+        {
+            // The next attempt reads the changed list.
+        }
+
+        Entry[] RemoveMatching(Entry[] entries) => [.. entries.Where(entry => !matches(entry))];
+    }
+
+    private async Task<SelectedSnapshot?> ReadLatestMatchingAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation)
+    {
+        var persistenceId = actor.PersistenceId;
+        await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
+        // Read the deletion mark first: a later mark may rely on a snapshot that this load does not see.
+        actor.DeletedTo = await deletions.ReadAsync(persistenceId, cancellation).ConfigureAwait(false);
+        Entry? incomplete = null;
+        while (true)
+        {
+            var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            if (entries.LastOrDefault(matches) is not { } entry)
             {
-                var (entries, _) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
-                if (entries.LastOrDefault(matches) is not { } entry)
-                {
-                    return null;
-                }
-
-                if (entry == incomplete)
-                {
-                    throw new InvalidDataException($"The topic '{topics.State}' lacks a part of snapshot {entry.SequenceNr} of '{persistenceId}'.");
-                }
-
-                if (await ReadPartsAsync(entry, cancellation).ConfigureAwait(false) is { } record)
-                {
-                    var metadata = new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc));
-                    return (SelectedSnapshot?)new SelectedSnapshot(metadata, await payloads.ReadAsync(record, cancellation).ConfigureAwait(false));
-                }
-
-                // Another actor system may have deleted it since the list was read.
-                incomplete = entry;
+                return null;
             }
-        });
+
+            if (entry == incomplete)
+            {
+                throw new InvalidDataException($"The topic '{topics.State}' lacks a part of snapshot {entry.SequenceNr} of '{persistenceId}'.");
+            }
+
+            if (await ReadPartsAsync(entry, cancellation).ConfigureAwait(false) is { } record)
+            {
+                var metadata = new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc));
+                var snapshot = await payloads.ReadAsync(record, cancellation).ConfigureAwait(false);
+                return new SelectedSnapshot(metadata, snapshot);
+            }
+
+            // Another actor system may have deleted it since the list was read.
+            incomplete = entry;
+        }
+    }
 
     private static string KeyOf(string persistenceId) => $"snapshots/{persistenceId}";
 
@@ -139,8 +149,14 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
         var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(persistenceId), cancellation: cancellation).ConfigureAwait(false);
-        var entries = page.Records is [{ Value: { } list }] ? JsonSerializer.Deserialize<Entry[]>(list, JsonSerializerOptions.Web) : null;
-        return (entries ?? [], page.Records.Count == 0 ? KeyVersion.None : page.Version);
+        var version = page.Records.Count == 0 ? KeyVersion.None : page.Version;
+        if (page.Records is not [{ Value: { } list }])
+        {
+            return ([], version);
+        }
+
+        var entries = JsonSerializer.Deserialize<Entry[]>(list, JsonSerializerOptions.Web);
+        return (entries ?? [], version);
     }
 
     /// <returns>The last part's record with the bytes of all parts; null if a part is deleted.</returns>

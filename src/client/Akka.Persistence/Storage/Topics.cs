@@ -49,7 +49,8 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
             opening = _opening;
         }
 
-        return (await opening.WaitAsync(cancellation).ConfigureAwait(false))[0];
+        var partitionCounts = await opening.WaitAsync(cancellation).ConfigureAwait(false);
+        return partitionCounts[0];
     }
 
     /// <summary>Must complete before the keys of a persistence id are used.</summary>
@@ -78,12 +79,12 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
     private async Task<int> CheckAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
         var actual = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
-        var lacking = required
+        var missingSettings = required
             .Where(setting => !setting.Value.Equals(actual.GetValueOrDefault(setting.Key)?.Value, StringComparison.OrdinalIgnoreCase))
             .Select(setting => $"{setting.Key}={setting.Value}").ToList();
-        if (lacking.Count > 0)
+        if (missingSettings.Count > 0)
         {
-            throw new ClientException(ErrorCode.InvalidConfig, $"Akka.Persistence needs {string.Join(", ", lacking)} on the topic '{topic}'.");
+            throw new ClientException(ErrorCode.InvalidConfig, $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
         }
 
         // The client finds a new topic only when the broker that it asks knows it too.

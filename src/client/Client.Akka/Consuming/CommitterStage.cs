@@ -120,10 +120,10 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
 
         private void GiveDone()
         {
-            if (_done is { } done)
+            if (_done is { } batch)
             {
                 _done = null;
-                Push(_stage._out, done);
+                Push(_stage._out, batch);
                 Commit();
                 PullMore();
             }

@@ -113,7 +113,10 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         await _committing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            var offsets = leases.Where(IsHeld).Select(lease => (Lease: lease, Offset: lease.Uncommitted)).Where(entry => entry.Offset is not null)
+            var offsets = leases
+                .Where(IsHeld)
+                .Select(lease => (Lease: lease, Offset: lease.Uncommitted))
+                .Where(entry => entry.Offset is not null)
                 .ToDictionary(entry => entry.Lease, entry => entry.Offset!.Value);
             if (offsets.Count > 0)
             {
@@ -160,7 +163,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         {
             try
             {
-                await DeliverAsync(await _consumer.NextBatchAsync(_stopping.Token).ConfigureAwait(false)).ConfigureAwait(false);
+                var batch = await _consumer.NextBatchAsync(_stopping.Token).ConfigureAwait(false);
+                await DeliverAsync(batch).ConfigureAwait(false);
             }
             catch (UnreadableRecordException e) when (_decider(e) != Directive.Stop)
             {
@@ -216,8 +220,10 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     private async Task DeliverAsync(IReadOnlyList<ConsumedRecord<TKey, TValue>> batch)
     {
         ConsumedRecord<TKey, TValue>[] records = [.. batch];
-        for (var (start, end) = (0, 0); start < records.Length; start = end)
+        var end = 0;
+        while (end < records.Length)
         {
+            var start = end;
             var first = records[start];
             while (end < records.Length && records[end].Partition == first.Partition && records[end].Topic == first.Topic)
             {
@@ -269,9 +275,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private async Task RevokedAsync(IReadOnlyCollection<TopicPartition> partitions, bool isLost)
     {
-        var going = partitions.Select(partition => _leases.GetValueOrDefault(partition)).Where(holder => holder.Lease is not null).ToList();
-        var settled = Task.WhenAll(going.Select(holder => holder.Lease.End()));
-        foreach (var (lease, inbox) in going)
+        var revokedLeases = partitions.Select(partition => _leases.GetValueOrDefault(partition)).Where(holder => holder.Lease is not null).ToList();
+        var allProcessed = Task.WhenAll(revokedLeases.Select(holder => holder.Lease.End()));
+        foreach (var (lease, inbox) in revokedLeases)
         {
             inbox.Close(lease);
             if (_shared is null)
@@ -284,21 +290,21 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         {
             if (!_isEnding)
             {
-                await WaitAsync(settled, _settings.RevokeTimeout).ConfigureAwait(false);
+                await WaitAsync(allProcessed, _settings.RevokeTimeout).ConfigureAwait(false);
             }
 
-            await CommitQuietlyAsync([.. going.Select(holder => holder.Lease)]).ConfigureAwait(false);
+            await CommitQuietlyAsync([.. revokedLeases.Select(holder => holder.Lease)]).ConfigureAwait(false);
         }
 
         // Wait for a commit that is under way, also of lost partitions. After a rejoin, the group would accept its offsets again.
         using (await HoldAsync().ConfigureAwait(false))
         {
-            going.ForEach(holder => _leases.TryRemove(holder.Lease.Partition, out _));
+            revokedLeases.ForEach(holder => _leases.TryRemove(holder.Lease.Partition, out _));
         }
 
-        if (_subscription.OnRevoke is { } revoked)
+        if (_subscription.OnRevoke is { } onRevoke)
         {
-            await revoked(partitions).ConfigureAwait(false);
+            await onRevoke(partitions).ConfigureAwait(false);
         }
     }
 
@@ -306,7 +312,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     {
         try
         {
-            var settled = Task.WhenAll(_leases.Values.Select(holder => holder.Lease.End()));
+            var allProcessed = Task.WhenAll(_leases.Values.Select(holder => holder.Lease.End()));
             foreach (var (_, inbox) in _leases.Values)
             {
                 inbox.End(failure);
@@ -316,7 +322,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             {
                 if (failure is null)
                 {
-                    await WaitAsync(Task.WhenAny(settled, _hurry.Task), _settings.StopTimeout).ConfigureAwait(false);
+                    await WaitAsync(Task.WhenAny(allProcessed, _hurry.Task), _settings.StopTimeout).ConfigureAwait(false);
                 }
 
                 // Commit here, because manually assigned partitions are not revoked when the consumer leaves.
@@ -375,8 +381,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private static Task WaitAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout));
 
-    private sealed class Hold(SemaphoreSlim taken) : IDisposable
+    private sealed class Hold(SemaphoreSlim semaphore) : IDisposable
     {
-        public void Dispose() => taken.Release();
+        public void Dispose() => semaphore.Release();
     }
 }
