@@ -19,19 +19,19 @@ internal sealed class HoconSection
     /// <summary>By their keys within the section. The path is the whole key, for errors.</summary>
     private readonly Dictionary<string, (string Path, HoconValue Value)> _unread = [];
 
-    /// <param name="usual">The section that gives what <paramref name="path"/> lacks. It need not exist.</param>
-    /// <param name="path">Null for the usual section alone.</param>
+    /// <param name="defaultPath">The section that gives what <paramref name="path"/> lacks. It need not exist.</param>
+    /// <param name="path">Null for the default section alone.</param>
     /// <exception cref="ConfigurationException">The section at <paramref name="path"/> does not exist.</exception>
-    private HoconSection(ActorSystem system, string usual, string? path)
+    private HoconSection(ActorSystem system, string defaultPath, string? path)
     {
         var config = system.Settings.Config;
-        foreach (var section in new[] { usual, path ?? usual }.Distinct())
+        foreach (var section in new[] { defaultPath, path ?? defaultPath }.Distinct())
         {
             if (config.HasPath(section) && config.GetValue(section).IsObject())
             {
                 Add(section, "", config.GetValue(section));
             }
-            else if (section != usual || config.HasPath(section))
+            else if (section != defaultPath || config.HasPath(section))
             {
                 throw new ConfigurationException($"The configuration of the actor system '{system.Name}' has no section {section}.");
             }
@@ -40,9 +40,9 @@ internal sealed class HoconSection
 
     /// <inheritdoc cref="HoconSection(ActorSystem, string, string)" path="/param"/>
     /// <exception cref="ConfigurationException">The section does not exist, a value is wrong, or a key is unknown.</exception>
-    public static T Read<T>(ActorSystem system, string usual, string? path, Func<HoconSection, T> read)
+    public static T Read<T>(ActorSystem system, string defaultPath, string? path, Func<HoconSection, T> read)
     {
-        var section = new HoconSection(system, usual, path);
+        var section = new HoconSection(system, defaultPath, path);
         var result = read(section);
         if (section._unread.Count != 0)
         {
@@ -53,29 +53,38 @@ internal sealed class HoconSection
     }
 
     /// <summary>A duration above zero, such as <c>500ms</c>.</summary>
-    public TimeSpan Time(string key, TimeSpan otherwise) => Take(key, otherwise, value =>
-        value.GetTimeSpan(allowInfinite: false) is var time && time > TimeSpan.Zero ? time : throw new FormatException("It must be above zero."));
+    public TimeSpan Time(string key, TimeSpan defaultValue) => Take(key, defaultValue, ParsePositiveDuration);
 
     /// <summary>A whole number above zero.</summary>
-    public int Number(string key, int otherwise) =>
-        Take(key, otherwise, value => value.GetInt() is var number and > 0 ? number : throw new FormatException("It must be above zero."));
+    public int Number(string key, int defaultValue) => Take(key, defaultValue, ParsePositiveNumber);
 
     /// <summary>A setting of Kafka's clients; null if it is not set.</summary>
     public string? Text(string name) => Take<string?>(Kafka + name, null, TextOf);
 
     /// <summary>Applies the settings of Kafka's clients that a table of <see cref="KafkaSettings"/> knows.</summary>
-    public T Apply<T>(Dictionary<string, Func<T, string, T>> known, T options) =>
-        known.Aggregate(options, (before, setting) => Take(Kafka + setting.Key, before, value => setting.Value(before, TextOf(value))));
+    public T Apply<T>(Dictionary<string, Func<T, string, T>> known, T options)
+    {
+        foreach (var (name, applySetting) in known)
+        {
+            options = Take(Kafka + name, options, value => applySetting(options, TextOf(value)));
+        }
+
+        return options;
+    }
 
     /// <summary>TLS and the login; null if the section says nothing about them.</summary>
     public SecurityOptions? Security()
     {
         // Take them all, because some count only for other protocols and mechanisms.
-        var given = _unread.Keys.Where(key => key.StartsWith(Kafka, StringComparison.Ordinal)).Select(key => key[Kafka.Length..])
-            .Where(name => name.Split('.')[0] is "security" or "ssl" or "sasl").ToList().ToDictionary(name => name, Text);
+        var names = _unread.Keys
+            .Where(key => key.StartsWith(Kafka, StringComparison.Ordinal))
+            .Select(key => key[Kafka.Length..])
+            .Where(name => name.Split('.')[0] is "security" or "ssl" or "sasl")
+            .ToList();
+        var settings = names.ToDictionary(name => name, Text);
         try
         {
-            return given.Count == 0 ? null : SecurityOptions.From(given.GetValueOrDefault);
+            return settings.Count == 0 ? null : SecurityOptions.From(settings.GetValueOrDefault);
         }
         catch (FormatException e)
         {
@@ -83,13 +92,35 @@ internal sealed class HoconSection
         }
     }
 
+    private static TimeSpan ParsePositiveDuration(HoconValue value)
+    {
+        var duration = value.GetTimeSpan(allowInfinite: false);
+        if (duration <= TimeSpan.Zero)
+        {
+            throw new FormatException("It must be above zero.");
+        }
+
+        return duration;
+    }
+
+    private static int ParsePositiveNumber(HoconValue value)
+    {
+        var number = value.GetInt();
+        if (number <= 0)
+        {
+            throw new FormatException("It must be above zero.");
+        }
+
+        return number;
+    }
+
     private static string TextOf(HoconValue value) => value.IsString() ? value.GetString().Trim() : string.Join(',', value.GetStringList());
 
-    private T Take<T>(string key, T otherwise, Func<HoconValue, T> read)
+    private T Take<T>(string key, T defaultValue, Func<HoconValue, T> read)
     {
         if (!_unread.Remove(key, out var setting))
         {
-            return otherwise;
+            return defaultValue;
         }
 
         try

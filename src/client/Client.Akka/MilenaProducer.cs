@@ -34,11 +34,11 @@ public sealed record ProducerSettings<TKey, TValue>(MilenaClient Client)
     /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static ProducerSettings<TKey, TValue> Create(ActorSystem system, string? path = null)
     {
-        var usual = new ProducerSettings<TKey, TValue>(system.GetMilenaClient());
-        return HoconSection.Read(system, HoconSection.Producer, path, section => usual with
+        var defaults = new ProducerSettings<TKey, TValue>(system.GetMilenaClient());
+        return HoconSection.Read(system, HoconSection.Producer, path, section => defaults with
         {
-            Parallelism = section.Number("parallelism", usual.Parallelism),
-            TransactionInterval = section.Time("eos-commit-interval", usual.TransactionInterval),
+            Parallelism = section.Number("parallelism", defaults.Parallelism),
+            TransactionInterval = section.Time("eos-commit-interval", defaults.TransactionInterval),
         });
     }
 }
@@ -63,9 +63,13 @@ public static class MilenaProducer
     {
         var keys = settings.Keys ?? Serdes.For<TKey>();
         var values = settings.Values ?? Serdes.For<TValue>();
-        return Flow.FromGraph(new SendStage<TKey, TValue, TPassThrough>(
-            settings.Parallelism, record => (settings.Producer ?? settings.Client.Producer)
-                .SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp)));
+        return Flow.FromGraph(new SendStage<TKey, TValue, TPassThrough>(settings.Parallelism, SendRecordAsync));
+
+        ValueTask<RecordPosition> SendRecordAsync(ProducerRecord<TKey, TValue> record)
+        {
+            var producer = settings.Producer ?? settings.Client.Producer;
+            return producer.SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp);
+        }
     }
 
     /// <summary>

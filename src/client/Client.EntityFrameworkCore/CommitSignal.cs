@@ -25,8 +25,8 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     public async Task WaitAsync(TimeSpan longest, TimeProvider time, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(longest, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
-        await ((Task)_commits.Reader.ReadAsync(either.Token).AsTask())
+        using var timeoutOrStop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+        await ((Task)_commits.Reader.ReadAsync(timeoutOrStop.Token).AsTask())
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
     }
 

@@ -12,11 +12,18 @@ internal static class Contexts
 
     /// <exception cref="InvalidOperationException">The context's model lacks the table.</exception>
     public static DbSet<T> Table<T>(this DbContext context)
-        where T : class => context.Model.FindEntityType(typeof(T)) is not null
-        ? context.Set<T>()
-        : throw new InvalidOperationException(
+        where T : class
+    {
+        if (context.Model.FindEntityType(typeof(T)) is not null)
+        {
+            return context.Set<T>();
+        }
+
+        var setupMethod = typeof(T) == typeof(InboxRecord) ? nameof(Inbox.AddMilenaInbox) : nameof(Outbox.AddMilenaOutbox);
+        throw new InvalidOperationException(
             $"The model of {context.GetType().Name} has no {typeof(T).Name}. Call modelBuilder."
-                + $"{(typeof(T) == typeof(InboxRecord) ? nameof(Inbox.AddMilenaInbox) : nameof(Outbox.AddMilenaOutbox))}() in OnModelCreating.");
+                + $"{setupMethod}() in OnModelCreating.");
+    }
 
     /// <summary>UTC milliseconds since 1970. Times are stored as numbers because SQLite cannot compare a <see cref="DateTimeOffset"/>.</summary>
     public static long NowMs(this DbContext context) => TimeOf(OptionsOf(context)?.ApplicationServiceProvider).GetUtcNow().ToUnixTimeMilliseconds();
@@ -40,8 +47,17 @@ internal static class Contexts
 
     public static TimeProvider TimeOf(IServiceProvider? services) => services?.GetService<TimeProvider>() ?? TimeProvider.System;
 
-    public static string Shortened(this string text, int maxCharacters) =>
-        text.Length <= maxCharacters ? text : text[..(maxCharacters - (char.IsLowSurrogate(text[maxCharacters]) ? 1 : 0))];
+    public static string Shortened(this string text, int maxCharacters)
+    {
+        if (text.Length <= maxCharacters)
+        {
+            return text;
+        }
+
+        var splitsSurrogatePair = char.IsLowSurrogate(text[maxCharacters]);
+        var length = splitsSurrogatePair ? maxCharacters - 1 : maxCharacters;
+        return text[..length];
+    }
 
     private static CoreOptionsExtension? OptionsOf(DbContext context) =>
         context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>();

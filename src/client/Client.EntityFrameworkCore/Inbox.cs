@@ -74,17 +74,27 @@ public static class Inbox
         public ValidateOptionsResult Validate(string? name, InboxOptions options)
         {
             var groups = services.GetServices<IHostedConsumer>().Select(consumer => consumer.Group).Distinct().Order(StringComparer.Ordinal).ToList();
-            return groups.Contains(group) ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(
-                $"AddMilenaInbox names the group '{group}', which has no hosted consumer. "
-                    + (groups.Count == 0 ? "Add one with AddMilenaConsumer." : $"The hosted consumers' groups are '{string.Join("', '", groups)}'."));
+            if (groups.Contains(group))
+            {
+                return ValidateOptionsResult.Success;
+            }
+
+            var advice = groups.Count == 0 ? "Add one with AddMilenaConsumer." : $"The hosted consumers' groups are '{string.Join("', '", groups)}'.";
+            return ValidateOptionsResult.Fail($"AddMilenaInbox names the group '{group}', which has no hosted consumer. " + advice);
         }
     }
 
     private sealed class Middleware<TContext>(IServiceProvider scope, string group) : IConsumerMiddleware
         where TContext : DbContext
     {
-        public Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping) => context.Group == group
-            ? InboxTransaction.RunAsync(scope.GetRequiredService<TContext>(), context.Records, group, next, stopping)
-            : next();
+        public Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping)
+        {
+            if (context.Group != group)
+            {
+                return next();
+            }
+
+            return InboxTransaction.RunAsync(scope.GetRequiredService<TContext>(), context.Records, group, next, stopping);
+        }
     }
 }

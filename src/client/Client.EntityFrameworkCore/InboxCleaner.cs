@@ -26,7 +26,8 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
     {
         while (true)
         {
-            if (await services.InScopeAsync((TContext database) => DeleteSomeAsync(database, stopping)).ConfigureAwait(false) < RowsAtOnce)
+            var deletedRows = await services.InScopeAsync((TContext database) => DeleteSomeAsync(database, stopping)).ConfigureAwait(false);
+            if (deletedRows < RowsAtOnce)
             {
                 await Task.Delay(Interval, Contexts.TimeOf(services), stopping).ConfigureAwait(false);
             }
@@ -36,9 +37,14 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
     private async Task<int> DeleteSomeAsync(TContext database, CancellationToken stopping)
     {
         var beforeMs = database.NowMs() - (long)options.Value.Retention.TotalMilliseconds;
-        var old = database.Table<InboxRecord>().Where(row => row.HandledAtMs < beforeMs);
-        var ids = await old.OrderBy(row => row.HandledAtMs).Select(row => row.Id).Take(RowsAtOnce).ToListAsync(stopping).ConfigureAwait(false);
-        return ids.Count == 0 ? 0 : await old.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(stopping).ConfigureAwait(false);
+        var expiredRows = database.Table<InboxRecord>().Where(row => row.HandledAtMs < beforeMs);
+        var ids = await expiredRows.OrderBy(row => row.HandledAtMs).Select(row => row.Id).Take(RowsAtOnce).ToListAsync(stopping).ConfigureAwait(false);
+        if (ids.Count == 0)
+        {
+            return 0;
+        }
+
+        return await expiredRows.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(stopping).ConfigureAwait(false);
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Old rows of the inbox of {Context} are not deleted. The next attempt begins in {Pause}")]

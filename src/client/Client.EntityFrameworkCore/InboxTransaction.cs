@@ -62,13 +62,13 @@ internal static class InboxTransaction
     {
         var table = context.Table<InboxRecord>();
         var ids = rows.Select(row => row.Id).Distinct().ToList();
-        var known = await CountKnownAsync().ConfigureAwait(false);
-        if (known == ids.Count)
+        var storedCount = await CountStoredRowsAsync().ConfigureAwait(false);
+        if (storedCount == ids.Count)
         {
             return false;
         }
 
-        if (known > 0 || ids.Count < rows.Count)
+        if (storedCount > 0 || ids.Count < rows.Count)
         {
             throw new InvalidOperationException("The batch has new records and repeated ones. The inbox takes them one by one.");
         }
@@ -83,7 +83,7 @@ internal static class InboxTransaction
         catch (DbUpdateException)
         {
             await transaction.RollbackAsync(cancellation).ConfigureAwait(false);
-            if (await CountKnownAsync().ConfigureAwait(false) == ids.Count)
+            if (await CountStoredRowsAsync().ConfigureAwait(false) == ids.Count)
             {
                 return false;
             }
@@ -97,7 +97,7 @@ internal static class InboxTransaction
 
         await handle().ConfigureAwait(false);
         // An error that the handler has caught may have ended the transaction. PostgreSQL would then respond to the commit with a silent rollback.
-        if (await CountKnownAsync().ConfigureAwait(false) < ids.Count)
+        if (await CountStoredRowsAsync().ConfigureAwait(false) < ids.Count)
         {
             throw new InvalidOperationException("The inbox's transaction was rolled back while the handler worked.");
         }
@@ -106,6 +106,6 @@ internal static class InboxTransaction
         await transaction.CommitAsync(cancellation).ConfigureAwait(false);
         return true;
 
-        Task<int> CountKnownAsync() => table.CountAsync(row => ids.Contains(row.Id), cancellation);
+        Task<int> CountStoredRowsAsync() => table.CountAsync(row => ids.Contains(row.Id), cancellation);
     }
 }

@@ -93,33 +93,57 @@ public static class Outbox
         this DbContext context, string topic, TKey? key, TValue? value, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, CancellationToken cancellation = default)
     {
-        if (topic is not { Length: > 0 and <= Contexts.MaxTopicCharacters } or "." or ".."
-            || !topic.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '_' or '-'))
+        if (!IsValidTopicName(topic))
         {
             throw new ArgumentException($"'{topic}' is no name of a topic: use 1 to 249 letters, digits, '.', '_' and '-'.", nameof(topic));
         }
 
         var table = context.Table<OutboxRecord>();
         var defaults = context.DefaultSerdes();
-        (keys, values) = (keys ?? Serdes.For<TKey>(defaults), values ?? Serdes.For<TValue>(defaults));
-        await (Preparation.Both(
+        keys ??= Serdes.For<TKey>(defaults);
+        values ??= Serdes.For<TValue>(defaults);
+        var preparation = Preparation.Both(
             Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation),
-            Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation)) ?? Task.CompletedTask)
-            .ConfigureAwait(false);
+            Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation));
+        if (preparation is not null)
+        {
+            await preparation.ConfigureAwait(false);
+        }
 
         using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
         var record = bytes.Use(headers, partition: null, timestampMs: 0, isPosted: false);
+        var keyBytes = key is null ? null : record.Key.ToArray();
+        var valueBytes = value is null ? null : record.Value.ToArray();
         table.Add(new OutboxRecord
         {
             Topic = topic,
-            Key = key is null ? null : record.Key.ToArray(),
-            Value = value is null ? null : record.Value.ToArray(),
+            Key = keyBytes,
+            Value = valueBytes,
             Headers = OutboxHeaders.Pack(topic, ClientTelemetry.WithTrace(headers)),
             TimestampMs = context.NowMs(),
-            Lane = key is null
-                ? Random.Shared.NextInt64()
-                : (long)XxHash64.HashToUInt64(record.Key, seed: (long)XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(topic))),
+            Lane = ChooseLane(topic, keyBytes),
         });
         CommitSignal.Expect(context);
+    }
+
+    private static bool IsValidTopicName(string topic)
+    {
+        if (string.IsNullOrEmpty(topic) || topic.Length > Contexts.MaxTopicCharacters || topic is "." or "..")
+        {
+            return false;
+        }
+
+        return topic.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '_' or '-');
+    }
+
+    private static long ChooseLane(string topic, byte[]? key)
+    {
+        if (key is null)
+        {
+            return Random.Shared.NextInt64();
+        }
+
+        var topicHash = (long)XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(topic));
+        return (long)XxHash64.HashToUInt64(key, seed: topicHash);
     }
 }

@@ -17,10 +17,13 @@ internal sealed class OutboxHealth(DbContext database, TimeSpan maxWait) : IHeal
         }
 
         var wait = TimeSpan.FromMilliseconds(database.NowMs() - first.TimestampMs);
-        return wait >= maxWait
-            ? new HealthCheckResult(
-                context.Registration.FailureStatus,
-                $"Row {first.Id} of the outbox has waited {wait.TotalSeconds:F0} s to be sent to the topic '{first.Topic}'. {first.Error}".TrimEnd())
-            : HealthCheckResult.Healthy();
+        if (wait < maxWait)
+        {
+            return HealthCheckResult.Healthy();
+        }
+
+        return new HealthCheckResult(
+            context.Registration.FailureStatus,
+            $"Row {first.Id} of the outbox has waited {wait.TotalSeconds:F0} s to be sent to the topic '{first.Topic}'. {first.Error}".TrimEnd());
     }
 }

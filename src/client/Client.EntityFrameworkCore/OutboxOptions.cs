@@ -4,9 +4,8 @@ namespace Milena.Client.EntityFrameworkCore;
 public sealed class OutboxOptions
 {
     /// <summary>
-    /// How often the relay looks for records that it was not notified of, such as those that another instance has left behind. From 1 ms to 1 day; 1
-    /// s by
-    /// default. A commit in this process wakes the relay at once.
+    /// How often the relay looks for records that it was not notified of, such as those that another instance has left
+    /// behind. From 1 ms to 1 day; 1 s by default. A commit in this process wakes the relay at once.
     /// </summary>
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromSeconds(1);
 

@@ -61,7 +61,8 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     {
         while (!stopping.IsCancellationRequested)
         {
-            if (!await services.InScopeAsync((TContext database) => RoundAsync(database, sender, lease, stopping)).ConfigureAwait(false))
+            var hadWork = await services.InScopeAsync((TContext database) => RoundAsync(database, sender, lease, stopping)).ConfigureAwait(false);
+            if (!hadWork)
             {
                 await commits.WaitAsync(_options.PollInterval, _time, stopping).ConfigureAwait(false);
             }
@@ -81,44 +82,45 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         if (!await due.AnyAsync(stopping).ConfigureAwait(false))
         {
             // An idle relay holds no lease, so its death delays nothing, and each instance sends its own records at once.
-            return await ReleaseAsync(database, lease).ConfigureAwait(false);
+            await lease.ReleaseAsync(database).ConfigureAwait(false);
+            return false;
         }
 
-        var began = _time.GetTimestamp();
-        using var givingUp = new CancellationTokenSource(2 * Third, _time);
+        var startedAt = _time.GetTimestamp();
+        using var sendTimeout = new CancellationTokenSource(2 * Third, _time);
         if (!await lease.TryHoldAsync(database, stopping).ConfigureAwait(false))
         {
             return false;
         }
 
         var rows = await due.AsNoTracking().OrderBy(row => row.Id).Take(RowsOfRound).ToListAsync(stopping).ConfigureAwait(false);
-        if (_time.GetElapsedTime(began) > Third)
+        if (_time.GetElapsedTime(startedAt) > Third)
         {
             throw new TimeoutException($"The database took more than a third of the outbox's Lease of {_options.Lease} to return its rows.");
         }
 
-        ConcurrentBag<long> sent = [];
+        ConcurrentBag<long> sentIds = [];
         ConcurrentBag<(OutboxRecord Row, Exception Error)> failures = [];
         await Task.WhenAll(rows.GroupBy(row => row.Lane).Select(lane => SendLaneAsync([.. lane]))).ConfigureAwait(false);
 
         // Not cancelled when the host stops: the next relay would send these records again.
-        var ids = sent.ToList();
+        var ids = sentIds.ToList();
         await table.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(CancellationToken.None).ConfigureAwait(false);
-        foreach (var alike in failures.GroupBy(failure => (failure.Row.Topic, failure.Row.Failures, failure.Error.Message)))
+        foreach (var similarFailures in failures.GroupBy(failure => (failure.Row.Topic, failure.Row.Failures, failure.Error.Message)))
         {
-            await PostponeAsync(database, [.. alike.Select(entry => entry.Row)], alike.First().Error).ConfigureAwait(false);
+            await PostponeAsync(database, [.. similarFailures.Select(entry => entry.Row)], similarFailures.First().Error).ConfigureAwait(false);
         }
 
         return true;
 
-        bool MayBegin() => _time.GetElapsedTime(began) <= Third && !stopping.IsCancellationRequested;
+        bool CanStartBatch() => _time.GetElapsedTime(startedAt) <= Third && !stopping.IsCancellationRequested;
 
         async Task SendLaneAsync(List<OutboxRecord> lane)
         {
-            var (count, error) = await sender.SendAsync(lane, MayBegin, givingUp.Token).ConfigureAwait(false);
+            var (count, error) = await sender.SendAsync(lane, CanStartBatch, sendTimeout.Token).ConfigureAwait(false);
             foreach (var row in lane.Take(count))
             {
-                sent.Add(row.Id);
+                sentIds.Add(row.Id);
             }
 
             if (error is not null)

@@ -11,6 +11,8 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 {
     public const int Row = 1;
 
+    private const long NoTurn = -1;
+
     private readonly Guid _self = Guid.NewGuid();
     private (long Turn, long Since)? _seen;
     private bool _isHeld;
@@ -20,13 +22,19 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
     public async Task<bool> TryHoldAsync(DbContext database, CancellationToken cancellation)
     {
         var leases = database.Table<OutboxLease>();
-        var expired = _seen is { } seen && time.GetElapsedTime(seen.Since) >= duration ? seen.Turn : -1;
+        var expired = NoTurn;
+        if (_seen is { } seen && time.GetElapsedTime(seen.Since) >= duration)
+        {
+            expired = seen.Turn;
+        }
+
         // Assume success until the response is there: an update whose response is lost must be released, too.
         _isHeld = true;
-        _isHeld = await leases.Where(lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expired)
+        var updatedRows = await leases.Where(lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expired)
             .ExecuteUpdateAsync(
                 set => set.SetProperty(lease => lease.Owner, _self).SetProperty(lease => lease.Turn, lease => lease.Turn + 1), cancellation)
-            .ConfigureAwait(false) > 0;
+            .ConfigureAwait(false);
+        _isHeld = updatedRows > 0;
         if (_isHeld)
         {
             return true;
@@ -34,14 +42,19 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 
         if (await leases.Select(lease => (long?)lease.Turn).SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } turn)
         {
-            _seen = _seen?.Turn == turn ? _seen : (turn, time.GetTimestamp());
+            if (_seen?.Turn != turn)
+            {
+                _seen = (turn, time.GetTimestamp());
+            }
+
             return false;
         }
 
         // Tests and scripts empty tables, the seeded row included. Of two relays that add it at once, one fails and tries again.
         leases.Add(new OutboxLease { Id = Row, Owner = _self, Turn = Random.Shared.NextInt64(long.MaxValue / 2) });
         await database.SaveChangesAsync(cancellation).ConfigureAwait(false);
-        return _isHeld = true;
+        _isHeld = true;
+        return true;
     }
 
     /// <summary>Lets other relays send at once. Does nothing if this relay does not hold the lease.</summary>

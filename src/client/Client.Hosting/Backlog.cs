@@ -16,7 +16,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TopicPartition, Lane> _lanes = [];
-    private readonly SortedSet<Sequence> _ready = new(Comparer<Sequence>.Create(static (one, other) => one.Next.CompareTo(other.Next)));
+    private readonly SortedSet<Sequence> _ready = new(Comparer<Sequence>.Create(static (left, right) => left.Next.CompareTo(right.Next)));
     private readonly LinkedList<TaskCompletionSource> _idleWorkers = [];
     private readonly bool _isByKey = options.Workers > 1 && !options.KeepPartitionOrder;
     private readonly long _maxPerPartition = Math.Max(MaxPerPartition, 2L * options.Workers * batchSize);
@@ -60,11 +60,12 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             var now = time.GetTimestamp();
             foreach (var record in records)
             {
-                var lane = _lanes.GetValueOrDefault(record.Partition) ?? (_lanes[record.Partition] = new Lane(record.Partition));
+                var lane = GetOrCreateLane(record.Partition);
                 var sequence = SequenceOf(lane, record.Read.Key);
-                var entry = new Entry(record, sequence, ++_added) { Since = now };
+                _added++;
+                var entry = new Entry(record, sequence, _added) { Since = now };
                 entry.Place = lane.Entries.AddLast(entry);
-                lane.Bytes = lane.Bytes + record.Bytes;
+                lane.Bytes += record.Bytes;
                 sequence.Entries.Enqueue(entry);
                 if (sequence.Entries.Count == 1)
                 {
@@ -128,7 +129,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     // A batch is finished as a whole, so this entry is the first of its sequence.
                     sequence.Entries.Dequeue();
                     lane.Entries.Remove(entry.Place!);
-                    (lane.Bytes, lane.LastFinished) = (lane.Bytes - entry.Record.Bytes, Math.Max(lane.LastFinished, entry.Number));
+                    lane.Bytes -= entry.Record.Bytes;
+                    lane.LastFinished = Math.Max(lane.LastFinished, entry.Number);
                     Throttle(lane);
                 }
                 else if (entry.Record.Attempts > 0)
@@ -137,7 +139,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     entry.Turn = ++_added;
                 }
 
-                if (--sequence.Taken == 0)
+                sequence.Taken--;
+                if (sequence.Taken == 0)
                 {
                     lane.Active--;
                     Schedule(sequence);
@@ -155,8 +158,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         lock (_lock)
         {
             _isStopped = true;
-            while (WakeWorker())
+            while (_idleWorkers.Count > 0)
             {
+                WakeWorker();
             }
         }
 
@@ -167,11 +171,19 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     {
         lock (_lock)
         {
+            if (!_lanes.TryGetValue(partition, out var lane))
+            {
+                return read;
+            }
+
             // The oldest record need not have the lowest offset: offsets begin again after a topic was replaced or truncated.
-            return _lanes.GetValueOrDefault(partition)?.Entries.MinBy(entry => entry.Record.Read.Offset)?.Record.Read is { } first
-                && first.Offset < read.Offset
-                ? new CommittedOffset(first.Offset, LeaderEpoch: first.LeaderEpoch)
-                : read;
+            var lowest = lane.Entries.MinBy(entry => entry.Record.Read.Offset)?.Record.Read;
+            if (lowest is null || lowest.Offset >= read.Offset)
+            {
+                return read;
+            }
+
+            return new CommittedOffset(lowest.Offset, LeaderEpoch: lowest.LeaderEpoch);
         }
     }
 
@@ -180,7 +192,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     {
         lock (_lock)
         {
-            var lanes = _lanes.Values.Where(lane => partitions?.Contains(lane.Partition) != false).ToList();
+            var lanes = _lanes.Values.Where(lane => partitions is null || partitions.Contains(lane.Partition)).ToList();
             foreach (var lane in lanes)
             {
                 lane.Drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -204,25 +216,56 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    private Sequence SequenceOf(Lane lane, byte[]? key)
+    private Lane GetOrCreateLane(TopicPartition partition)
     {
-        var name = _isByKey ? key : [];
-        return name is null ? new Sequence(lane, null)
-            : lane.Sequences.GetValueOrDefault(name) ?? (lane.Sequences[name] = new Sequence(lane, name));
+        if (!_lanes.TryGetValue(partition, out var lane))
+        {
+            lane = new Lane(partition);
+            _lanes[partition] = lane;
+        }
+
+        return lane;
     }
 
-    /// <summary>Makes a sequence that no worker has ready, now or when its first record is due.</summary>
+    private Sequence SequenceOf(Lane lane, byte[]? key)
+    {
+        // To keep the order of a whole partition, all its records share the sequence with the empty key.
+        var sequenceKey = _isByKey ? key : [];
+        if (sequenceKey is null)
+        {
+            return new Sequence(lane, null);
+        }
+
+        if (!lane.Sequences.TryGetValue(sequenceKey, out var sequence))
+        {
+            sequence = new Sequence(lane, sequenceKey);
+            lane.Sequences[sequenceKey] = sequence;
+        }
+
+        return sequence;
+    }
+
+    /// <summary>Marks an idle sequence as ready, now or when its first record is due.</summary>
     private void Schedule(Sequence sequence)
     {
         if (!sequence.Entries.TryPeek(out var first))
         {
-            _ = sequence.Key is not null && sequence.Lane.Sequences.Remove(sequence.Key);
+            if (sequence.Key is not null)
+            {
+                sequence.Lane.Sequences.Remove(sequence.Key);
+            }
+
+            return;
         }
-        else if (sequence.Lane.Drained is not null)
+
+        if (sequence.Lane.Drained is not null)
         {
             // Drain decides about the sequences of a partition that is being given up.
+            return;
         }
-        else if (WaitOf(first) is { Ticks: > 0 } wait)
+
+        var wait = WaitOf(first);
+        if (wait > TimeSpan.Zero)
         {
             // Timers count whole milliseconds, and only for some weeks. One that fires too early is set again.
             var due = TimeSpan.FromTicks(Math.Min(wait.Ticks, TimeSpan.TicksPerDay) + TimeSpan.TicksPerMillisecond);
@@ -244,17 +287,34 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    private TimeSpan WaitOf(Entry entry) => entry.Record.Wait > TimeSpan.Zero ? entry.Record.Wait - time.GetElapsedTime(entry.Since) : TimeSpan.Zero;
+    private TimeSpan WaitOf(Entry entry)
+    {
+        var wait = entry.Record.Wait;
+        return wait > TimeSpan.Zero ? wait - time.GetElapsedTime(entry.Since) : TimeSpan.Zero;
+    }
 
     private void SetReady(Sequence sequence, bool isReady)
     {
-        if (sequence.IsReady != isReady)
+        if (sequence.IsReady == isReady)
         {
-            var sign = isReady ? 1 : -1;
-            _ = isReady ? _ready.Add(sequence) : _ready.Remove(sequence);
-            (sequence.IsReady, _readyRecords) = (isReady, _readyRecords + (sequence.HasFailed ? 0 : sign * sequence.Entries.Count));
-            sequence.Lane.Active += sign;
+            return;
         }
+
+        var recordCount = sequence.HasFailed ? 0 : sequence.Entries.Count;
+        if (isReady)
+        {
+            _ready.Add(sequence);
+            _readyRecords += recordCount;
+            sequence.Lane.Active++;
+        }
+        else
+        {
+            _ready.Remove(sequence);
+            _readyRecords -= recordCount;
+            sequence.Lane.Active--;
+        }
+
+        sequence.IsReady = isReady;
     }
 
     /// <summary>
@@ -291,20 +351,26 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
 
         // A partition that is paused or being given up brings no further records to wait for.
-        var isDue = _readyRecords >= batchSize || oldest.Record.IsAlone || oldest.Sequence.Lane is { IsPaused: true } or { Drained: not null };
-        return !isDue && _batchWait - time.GetElapsedTime(oldest.Since) is { Ticks: > 0 } left ? left + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero;
+        var expectsNoMoreRecords = oldest.Sequence.Lane is { IsPaused: true } or { Drained: not null };
+        if (_readyRecords >= batchSize || oldest.Record.IsAlone || expectsNoMoreRecords)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var remaining = _batchWait - time.GetElapsedTime(oldest.Since);
+        return remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero;
     }
 
     private List<Entry> Take()
     {
         List<Entry> taken = [];
-        while (_ready.Min is { } sequence && Fits(sequence.Entries.Peek()))
+        while (_ready.Min is { } sequence && FitsInBatch(sequence.Entries.Peek()))
         {
             SetReady(sequence, false);
             sequence.Lane.Active++;
             foreach (var entry in sequence.Entries)
             {
-                if (sequence.Taken > 0 && !(Fits(entry) && sequence.Lane.Allows(entry) && WaitOf(entry) <= TimeSpan.Zero))
+                if (sequence.Taken > 0 && !CanTake(entry, sequence.Lane))
                 {
                     break;
                 }
@@ -314,17 +380,31 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             }
         }
 
-        taken.Sort(static (one, other) => one.Number.CompareTo(other.Number));
+        taken.Sort(static (left, right) => left.Number.CompareTo(right.Number));
         Notify();
         return taken;
 
-        bool Fits(Entry entry) => taken.Count == 0 || (taken.Count < batchSize && !entry.Record.IsAlone && !taken[0].Record.IsAlone);
+        bool CanTake(Entry entry, Lane lane) => FitsInBatch(entry) && lane.Allows(entry) && WaitOf(entry) <= TimeSpan.Zero;
+
+        bool FitsInBatch(Entry entry)
+        {
+            if (taken.Count == 0)
+            {
+                return true;
+            }
+
+            return taken.Count < batchSize && !entry.Record.IsAlone && !taken[0].Record.IsAlone;
+        }
     }
 
     /// <summary>Wakes the reader if there is space, and one worker if there is work. That worker wakes the next when it takes its records.</summary>
     private void Notify()
     {
-        _ = _ready.Count > 0 && WakeWorker();
+        if (_ready.Count > 0)
+        {
+            WakeWorker();
+        }
+
         if (_isReaderIdle && HasCapacity)
         {
             _isReaderIdle = false;
@@ -332,23 +412,20 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    private bool WakeWorker()
+    private void WakeWorker()
     {
-        if (_idleWorkers.First is not { } idle)
+        if (_idleWorkers.First is { } idle)
         {
-            return false;
+            _idleWorkers.Remove(idle);
+            idle.Value.SetResult();
         }
-
-        _idleWorkers.Remove(idle);
-        idle.Value.SetResult();
-        return true;
     }
 
     /// <summary>Pauses a partition that is full, and resumes it when it is half empty.</summary>
     private void Throttle(Lane lane)
     {
-        var share = lane.IsPaused ? 2 : 1;
-        var isFull = lane.Entries.Count * share >= _maxPerPartition || lane.Bytes * share > options.Consumer.MaxPartitionBytes;
+        var hysteresisFactor = lane.IsPaused ? 2 : 1;
+        var isFull = lane.Entries.Count * hysteresisFactor >= _maxPerPartition || lane.Bytes * hysteresisFactor > options.Consumer.MaxPartitionBytes;
         if (isFull != lane.IsPaused && lane.Drained is null)
         {
             lane.IsPaused = isFull;
@@ -430,7 +507,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         public bool IsAbandoned { get; set; }
 
         private static EqualityComparer<byte[]> SameBytes { get; } = EqualityComparer<byte[]>.Create(
-            static (one, other) => one.AsSpan().SequenceEqual(other),
+            static (left, right) => left.AsSpan().SequenceEqual(right),
             static key =>
             {
                 var hash = default(HashCode);

@@ -16,13 +16,8 @@ public static class ClientHealth
     {
         // One instance for each registration, disposed with the host.
         var id = new object();
-        builder.Services.AddKeyedSingleton(id, (services, _) => new Check(
-            (key is null ? services.GetService<ClientFactory>() : services.GetKeyedService<ClientFactory>(key))
-                ?? throw new InvalidOperationException(
-                    $"The health check '{name}' needs a client that was added with "
-                        + $"services.AddMilenaClient{(key is null ? "" : $", with the key '{key}'")}."),
-            services,
-            timeout ?? DefaultTimeout));
+        builder.Services.AddKeyedSingleton(
+            id, (services, _) => new Check(GetClientFactory(services, key, name), services, timeout ?? DefaultTimeout));
         return builder.Add(new HealthCheckRegistration(name, services => services.GetRequiredKeyedService<Check>(id), failureStatus: null, tags));
     }
 
@@ -36,15 +31,35 @@ public static class ClientHealth
         this IHealthChecksBuilder builder, string name = "milena-consumers", string? group = null, IEnumerable<string>? tags = null) =>
         builder.Add(new HealthCheckRegistration(name, services => new ConsumersCheck(services, group), failureStatus: null, tags));
 
+    private static ClientFactory GetClientFactory(IServiceProvider services, object? key, string checkName)
+    {
+        var factory = key is null ? services.GetService<ClientFactory>() : services.GetKeyedService<ClientFactory>(key);
+        if (factory is not null)
+        {
+            return factory;
+        }
+
+        var keyHint = key is null ? "" : $", with the key '{key}'";
+        throw new InvalidOperationException(
+            $"The health check '{checkName}' needs a client that was added with services.AddMilenaClient{keyHint}.");
+    }
+
     private sealed class ConsumersCheck(IServiceProvider services, string? group) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
         {
-            var all = services.GetServices<IHostedConsumer>().Where(consumer => (group ?? consumer.Group) == consumer.Group)
-                .Select(consumer => (consumer.Group, consumer.Health)).OrderBy(entry => entry.Health.Status).ToList();
-            return Task.FromResult(all.Count == 0
-                ? HealthCheckResult.Unhealthy("There is no such hosted consumer.")
-                : new HealthCheckResult(all[0].Health.Status, string.Join(" ", all.Select(entry => $"Group {entry.Group}: {entry.Health.Reason}"))));
+            var worstFirst = services.GetServices<IHostedConsumer>()
+                .Where(consumer => group is null || consumer.Group == group)
+                .Select(consumer => (consumer.Group, consumer.Health))
+                .OrderBy(entry => entry.Health.Status)
+                .ToList();
+            if (worstFirst.Count == 0)
+            {
+                return Task.FromResult(HealthCheckResult.Unhealthy("There is no such hosted consumer."));
+            }
+
+            var reasons = string.Join(" ", worstFirst.Select(entry => $"Group {entry.Group}: {entry.Health.Reason}"));
+            return Task.FromResult(new HealthCheckResult(worstFirst[0].Health.Status, reasons));
         }
     }
 

@@ -75,16 +75,25 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
         client.SendAsync(topic, key, value, headers, cancellation: cancellation).AsTask();
 
     public Task<RecordPosition> ProduceAsync<TKey, TValue>(
-        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation) => options switch
+        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation)
+    {
+        if (options is { DeliverAt: null, ScheduleId: null })
         {
-            { DeliverAt: null, ScheduleId: null } => client.SendAsync(
+            return client.SendAsync(
                 topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,
-                cancellation).AsTask(),
-            { DeliverAt: { } deliverAt, Partition: null, Timestamp: null } => client.Producer.ScheduleAsync(
-                topic, key, value!, options.Keys ?? client.SerdeOf<TKey>(), options.Values ?? client.SerdeOf<TValue>(), deliverAt, options.ScheduleId,
-                options.Headers, cancellation).AsTask(),
-            _ => throw new ArgumentException("A schedule needs DeliverAt, and cannot have a Partition or Timestamp.", nameof(options)),
-        };
+                cancellation).AsTask();
+        }
+
+        if (options is not { DeliverAt: { } deliverAt, Partition: null, Timestamp: null })
+        {
+            throw new ArgumentException("A schedule needs DeliverAt, and cannot have a Partition or Timestamp.", nameof(options));
+        }
+
+        var producer = client.Producer;
+        var keys = options.Keys ?? client.SerdeOf<TKey>();
+        var values = options.Values ?? client.SerdeOf<TValue>();
+        return producer.ScheduleAsync(topic, key, value!, keys, values, deliverAt, options.ScheduleId, options.Headers, cancellation).AsTask();
+    }
 
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation) =>
         client.ConsumeAsync<TKey, TValue>(topic, group, cancellation);

@@ -44,9 +44,16 @@ public static class ClientServices
     [RequiresUnreferencedCode("Properties are found by their names.")]
     [RequiresDynamicCode("Properties are found by their names.")]
     public static IServiceCollection AddMilenaClient(
-        this IServiceCollection services, IConfiguration section, Func<ClientOptions, ClientOptions>? configure = null, object? key = null) =>
-        Add(services, options => Bind(section, options, key), configure, key,
-            section is IConfigurationSection { Path: var path } ? ConfigurationPath.Combine(path, Addresses) : Addresses);
+        this IServiceCollection services, IConfiguration section, Func<ClientOptions, ClientOptions>? configure = null, object? key = null)
+    {
+        var addressesKey = Addresses;
+        if (section is IConfigurationSection subsection)
+        {
+            addressesKey = ConfigurationPath.Combine(subsection.Path, Addresses);
+        }
+
+        return Add(services, options => Bind(section, options, key), configure, key, addressesKey);
+    }
 
     /// <summary>
     /// Adds a client whose addresses are a connection string, as Aspire's <c>WithReference</c> sets it. Other options come from the configuration
@@ -81,40 +88,57 @@ public static class ClientServices
         where TOptions : IEquatable<ClientOptions> =>
         services.AddSingleton(new ClientOptionsChange(name ?? Options.DefaultName, change));
 
-    internal static MilenaClient ClientOf(IServiceProvider services, object? key) =>
-        (key is null ? services.GetService<MilenaClient>() : services.GetKeyedService<MilenaClient>(key))
-        ?? throw new InvalidOperationException(key is null
-            ? "There is no Milena client among the services: add one with AddMilenaClient."
-            : $"There is no Milena client with the key '{key}' among the services.");
+    internal static MilenaClient ClientOf(IServiceProvider services, object? key)
+    {
+        if (key is null)
+        {
+            return services.GetService<MilenaClient>()
+                ?? throw new InvalidOperationException("There is no Milena client among the services: add one with AddMilenaClient.");
+        }
+
+        return services.GetKeyedService<MilenaClient>(key)
+            ?? throw new InvalidOperationException($"There is no Milena client with the key '{key}' among the services.");
+    }
 
     private static IServiceCollection Add(
         IServiceCollection services, Action<MilenaOptions> read, Func<ClientOptions, ClientOptions>? configure, object? key, string addressesKey)
     {
         // Keys of other types may have equal texts, so their options get unique names.
-        var name = key switch { null => Options.DefaultName, string { Length: > 0 } text => text, _ => Guid.NewGuid().ToString() };
-        var factory = new ClientFactory(
-            name,
-            options =>
-            {
-                read(options);
-                options.Client = configure is null ? options.Client : configure(options.Client);
-            },
-            addressesKey);
+        var name = key switch
+        {
+            null => Options.DefaultName,
+            string { Length: > 0 } text => text,
+            _ => Guid.NewGuid().ToString(),
+        };
+        var factory = new ClientFactory(name, ConfigureOptions, addressesKey);
 
         // Insert it first, so that the application's own Configure calls come on top. Of several clients with one key, the last one counts.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaOptions>>(provider => new ConfigureNamedOptions<MilenaOptions>(
-            name, options => FactoryOf(provider).Begin(options, provider))));
+            name, options => GetFactory(provider).Begin(options, provider))));
         services.AddOptions<MilenaOptions>(name).Validate(factory.Check).ValidateOnStart();
         // A null key makes an ordinary service. Try, so that a test's replacement counts wherever it was added.
         services.TryAddKeyedSingleton<IMilenaProducer>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
         services.TryAddKeyedSingleton<IMilenaConsumer>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
         services.TryAddKeyedSingleton<IMilenaAdmin>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
-        return key is null
-            ? services.AddSingleton(factory).AddSingleton(static provider => provider.GetRequiredService<ClientFactory>().Connect(provider))
-            : services.AddKeyedSingleton(key, factory)
-                .AddKeyedSingleton(key, static (provider, key) => provider.GetRequiredKeyedService<ClientFactory>(key).Connect(provider));
+        if (key is null)
+        {
+            services.AddSingleton(factory);
+            return services.AddSingleton(static provider => provider.GetRequiredService<ClientFactory>().Connect(provider));
+        }
 
-        ClientFactory FactoryOf(IServiceProvider provider) =>
+        services.AddKeyedSingleton(key, factory);
+        return services.AddKeyedSingleton(key, static (provider, key) => provider.GetRequiredKeyedService<ClientFactory>(key).Connect(provider));
+
+        void ConfigureOptions(MilenaOptions options)
+        {
+            read(options);
+            if (configure is not null)
+            {
+                options.Client = configure(options.Client);
+            }
+        }
+
+        ClientFactory GetFactory(IServiceProvider provider) =>
             key is null ? provider.GetRequiredService<ClientFactory>() : provider.GetRequiredKeyedService<ClientFactory>(key);
     }
 

@@ -95,8 +95,8 @@ public static class ConsumerServices
         // AddHostedService would skip a second consumer with the same type arguments as a duplicate.
         var id = new object();
         return services.AddKeyedSingleton(id, (provider, _) => new HostedConsumer<TKey, TValue>(registration, provider))
-            .AddSingleton<IHostedService>(Find).AddSingleton<IHostedConsumer>(Find);
+            .AddSingleton<IHostedService>(GetConsumer).AddSingleton<IHostedConsumer>(GetConsumer);
 
-        HostedConsumer<TKey, TValue> Find(IServiceProvider provider) => provider.GetRequiredKeyedService<HostedConsumer<TKey, TValue>>(id);
+        HostedConsumer<TKey, TValue> GetConsumer(IServiceProvider provider) => provider.GetRequiredKeyedService<HostedConsumer<TKey, TValue>>(id);
     }
 }

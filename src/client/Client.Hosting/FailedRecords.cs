@@ -26,21 +26,16 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
         }
 
         var part = new RecordPart(read.Topic, isKey: false, read.Headers);
-        string? Text(string name) => part.FindHeader(Retry + name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
-        if (Text("group") is { } owner && owner != group)
+        if (FindRetryHeader(part, "group") is { } owner && owner != group)
         {
             return null;
         }
 
-        var value = Text(Tombstone) is null ? read.Value : null;
-        var original = Text("topic") is { } topic && int.TryParse(Text("partition"), CultureInfo.InvariantCulture, out var partition)
-            && long.TryParse(Text("offset"), CultureInfo.InvariantCulture, out var offset)
-            && DateTimeOffset.TryParse(Text("timestamp"), CultureInfo.InvariantCulture, out var timestamp)
-            ? new(topic, partition, offset, timestamp, read.Key, value, [.. read.Headers.Where(header => !RetryHeaders.Contains(header.Key))])
-            : read;
+        var original = RestoreOriginal(read, part);
         // The clock of the member that wrote the record may be ahead.
         var age = TimeSpan.FromTicks(Math.Max(0, (time.GetUtcNow() - read.Timestamp).Ticks));
-        var wait = options.RetryTopics[index] is { ScheduleTopic: null } retry ? retry.Delay - age : TimeSpan.Zero;
+        var retry = options.RetryTopics[index];
+        var wait = retry.ScheduleTopic is null ? retry.Delay - age : TimeSpan.Zero;
         return new PendingRecord(read) { Original = original, Retries = index + 1, Wait = wait };
     }
 
@@ -49,13 +44,26 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     public async Task FailAsync(PendingRecord record, Exception error, bool isHopeless, CancellationToken stopping)
     {
         var isFault = !Causes.IsOutOfMemory(error);
-        (record.Attempts, record.Faults, record.IsAlone) = (record.Attempts + 1, record.Faults + (isFault ? 1 : 0), true);
+        record.Attempts++;
+        if (isFault)
+        {
+            record.Faults++;
+        }
+
+        record.IsAlone = true;
         var original = record.Original;
         var attempts = record.Retries + record.Attempts;
         var isRetry = !isHopeless && record.Retries < options.RetryTopics.Count;
-        var topic = isRetry ? options.RetryTopics[record.Retries].Name
-            : isHopeless || record.Retries > 0 || record.Faults >= options.MaxAttempts ? options.DeadLetterTopic
-            : null;
+        string? topic = null;
+        if (isRetry)
+        {
+            topic = options.RetryTopics[record.Retries].Name;
+        }
+        else if (isHopeless || record.Retries > 0 || record.Faults >= options.MaxAttempts)
+        {
+            topic = options.DeadLetterTopic;
+        }
+
         // The other headers already name the partition and offset of an unreadable record.
         var cause = isHopeless ? error.InnerException ?? error : error;
         if (isFault && topic is not null && await TrySendAsync(original, topic, isRetry, cause, stopping).ConfigureAwait(false))
@@ -72,25 +80,49 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
         ConsumerMetrics.CountOutcome(group, original.Topic, "repeated");
     }
 
+    private static string? FindRetryHeader(RecordPart part, string name) =>
+        part.FindHeader(Retry + name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
+
+    /// <returns>The record as it was in its first topic; unchanged if a retry header is missing or malformed.</returns>
+    private static ConsumedRecord<byte[], byte[]> RestoreOriginal(ConsumedRecord<byte[], byte[]> read, RecordPart part)
+    {
+        if (FindRetryHeader(part, "topic") is not { } topic)
+        {
+            return read;
+        }
+
+        var culture = CultureInfo.InvariantCulture;
+        if (!int.TryParse(FindRetryHeader(part, "partition"), culture, out var partition)
+            || !long.TryParse(FindRetryHeader(part, "offset"), culture, out var offset)
+            || !DateTimeOffset.TryParse(FindRetryHeader(part, "timestamp"), culture, out var timestamp))
+        {
+            return read;
+        }
+
+        var value = FindRetryHeader(part, Tombstone) is null ? read.Value : null;
+        var originalHeaders = read.Headers.Where(header => !RetryHeaders.Contains(header.Key));
+        return new(topic, partition, offset, timestamp, read.Key, value, [.. originalHeaders]);
+    }
+
     private async Task<bool> TrySendAsync(
         ConsumedRecord<byte[], byte[]> record, string topic, bool isRetry, Exception cause, CancellationToken stopping)
     {
-        KeyValuePair<string, byte[]?> Header(string name, string value) =>
-            new((isRetry ? Retry : "dead-letter.") + name, Encoding.UTF8.GetBytes(value));
+        var prefix = isRetry ? Retry : "dead-letter.";
+        KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(prefix + name, Encoding.UTF8.GetBytes(value));
         try
         {
             List<KeyValuePair<string, byte[]?>> headers =
             [
                 .. record.Headers,
-                Header("topic", record.Topic),
-                Header("partition", $"{record.Partition}"),
-                Header("offset", $"{record.Offset}"),
-                Header("group", group),
-                Header("error", $"{cause.GetType().FullName}: {cause.Message}"),
+                CreateHeader("topic", record.Topic),
+                CreateHeader("partition", $"{record.Partition}"),
+                CreateHeader("offset", $"{record.Offset}"),
+                CreateHeader("group", group),
+                CreateHeader("error", $"{cause.GetType().FullName}: {cause.Message}"),
             ];
             if (isRetry)
             {
-                headers.Add(Header("timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)));
+                headers.Add(CreateHeader("timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)));
             }
 
             if (isRetry && options.RetryTopics[_retryTopics[topic]] is { ScheduleTopic: not null } retry)

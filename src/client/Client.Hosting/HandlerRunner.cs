@@ -28,11 +28,24 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
     }
 
     /// <summary>Names a handler that has worked for longer than <see cref="ConsumerOptions.MaxPollInterval"/>; null if there is none.</summary>
-    public string? Slowest =>
-        _running.Keys.MinBy(work => work.Since) is { } work && _time.GetElapsedTime(work.Since) is var elapsed
-            && elapsed > _options.Consumer.MaxPollInterval
-            ? $"{work.Partition}, offset {work.Offset}: the handler has worked for {elapsed}, and rebalances wait for it."
-            : null;
+    public string? Slowest
+    {
+        get
+        {
+            if (_running.Keys.MinBy(work => work.Since) is not { } oldest)
+            {
+                return null;
+            }
+
+            var elapsed = _time.GetElapsedTime(oldest.Since);
+            if (elapsed <= _options.Consumer.MaxPollInterval)
+            {
+                return null;
+            }
+
+            return $"{oldest.Partition}, offset {oldest.Offset}: the handler has worked for {elapsed}, and rebalances wait for it.";
+        }
+    }
 
     /// <exception cref="TimeoutException">The handler has exceeded <see cref="HostedConsumerOptions.HandlerTimeout"/>.</exception>
     public async Task RunAsync(
@@ -42,8 +55,14 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         _running[work] = true;
         try
         {
-            await (_options.HandlerTimeout is { } limit ? WithinAsync(limit, handle, stopping) : InScopeAsync(handle, stopping))
-                .ConfigureAwait(false);
+            if (_options.HandlerTimeout is { } limit)
+            {
+                await WithinAsync(limit, handle, stopping).ConfigureAwait(false);
+            }
+            else
+            {
+                await InScopeAsync(handle, stopping).ConfigureAwait(false);
+            }
         }
         finally
         {

@@ -70,14 +70,23 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     public string Group => _registration.Group;
 
-    public (HealthStatus Status, string Reason) Health =>
-        ExecuteTask is { IsCompleted: true } ended ? (HealthStatus.Unhealthy, ended.Exception?.InnerException?.Message ?? "It has stopped.")
-        : (_client.Outage ?? _readError) is { } error ? (HealthStatus.Unhealthy, error)
-        : !_hasJoined ? (HealthStatus.Degraded, "It has not joined its group yet.")
-        : _backlog.Stuck is { } stuck ? (HealthStatus.Degraded, $"{stuck.Partition}, offset {stuck.Read.Offset}: the record fails, and is repeated.")
-        : _handlers?.Slowest is { } slow ? (HealthStatus.Degraded, slow)
-        : _consumer?.StallReason is { } stall ? (HealthStatus.Degraded, stall)
-        : (HealthStatus.Healthy, "It reads.");
+    public (HealthStatus Status, string Reason) Health
+    {
+        get
+        {
+            if (FindUnhealthyReason() is { } error)
+            {
+                return (HealthStatus.Unhealthy, error);
+            }
+
+            if (FindDegradedReason() is { } reason)
+            {
+                return (HealthStatus.Degraded, reason);
+            }
+
+            return (HealthStatus.Healthy, "It reads.");
+        }
+    }
 
     public override Task StartAsync(CancellationToken cancellationToken)
     {
@@ -100,10 +109,10 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         await using var sender = _client.With(_client.Options with { Producer = _client.Options.Producer.WithAllAcks() });
         // A dead letter that is given up is not lost: its record is not committed.
         _ = givingUp.Token.Register(() => _ = sender.AbortAsync());
-        var failed = new FailedRecords(sender, Group, _options, _time, _logger);
+        var failedRecords = new FailedRecords(sender, Group, _options, _time, _logger);
         // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic. A member that left its group during a
         // slow handler could not commit the record, and would process it again for ever.
-        await using var consumer = _consumer = _client.CreateConsumer<byte[], byte[]>(Group, _options.Consumer with
+        await using var consumer = _client.CreateConsumer<byte[], byte[]>(Group, _options.Consumer with
         {
             StaysWhileWorking = true,
             Work = _backlog,
@@ -111,17 +120,20 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             OwnTopics = retryTopics,
             GivenUp = givingUp.Token,
         });
+        _consumer = consumer;
         consumer.Subscribe([.. _registration.Topics, .. retryTopics], new RebalanceCallbacks { Shared = NoteJoinedAsync });
-        await using var handlers = _handlers = new HandlerRunner(_services, _options, _time, _logger);
+
+        await using var handlers = new HandlerRunner(_services, _options, _time, _logger);
+        _handlers = handlers;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
         // Stop the backlog at once, and not after the reader: workers would spin on records that they may no longer begin.
         await using var stop = ending.Token.Register(_backlog.Stop);
-        var worker = new Worker<TKey, TValue>(_registration, handlers, failed, _time, _logger);
+        var worker = new Worker<TKey, TValue>(_registration, handlers, failedRecords, _time, _logger);
         var workers = Enumerable.Range(0, _options.Workers).Select(_ => Task.Run(() => worker.RunAsync(_backlog, ending), CancellationToken.None))
             .ToList();
         try
         {
-            await ReadAsync(consumer, failed, ending.Token).ConfigureAwait(false);
+            await ReadAsync(consumer, failedRecords, ending.Token).ConfigureAwait(false);
         }
         finally
         {
@@ -140,6 +152,31 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         }
     }
 
+    private string? FindUnhealthyReason()
+    {
+        if (ExecuteTask is { IsCompleted: true } ended)
+        {
+            return ended.Exception?.InnerException?.Message ?? "It has stopped.";
+        }
+
+        return _client.Outage ?? _readError;
+    }
+
+    private string? FindDegradedReason()
+    {
+        if (!_hasJoined)
+        {
+            return "It has not joined its group yet.";
+        }
+
+        if (_backlog.Stuck is { } stuck)
+        {
+            return $"{stuck.Partition}, offset {stuck.Read.Offset}: the record fails, and is repeated.";
+        }
+
+        return _handlers?.Slowest ?? _consumer?.StallReason;
+    }
+
     private void GiveUpInOutage(CancellationTokenSource givingUp)
     {
         if (_client.Outage is not null)
@@ -148,7 +185,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         }
     }
 
-    private async Task ReadAsync(Consumer<byte[], byte[]> consumer, FailedRecords failed, CancellationToken stopping)
+    private async Task ReadAsync(Consumer<byte[], byte[]> consumer, FailedRecords failedRecords, CancellationToken stopping)
     {
         while (true)
         {
@@ -176,7 +213,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             }
 
             // An error here must end the consumer. The next read would make records committable that the backlog does not have.
-            _backlog.Add(consumer, records.Select(failed.Receive).OfType<PendingRecord>());
+            _backlog.Add(consumer, records.Select(failedRecords.Receive).OfType<PendingRecord>());
             _readError = null;
         }
     }

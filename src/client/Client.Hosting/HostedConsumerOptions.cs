@@ -79,22 +79,23 @@ public sealed record HostedConsumerOptions
         ArgumentOutOfRangeException.ThrowIfZero(topics.Count, nameof(topics));
         ArgumentOutOfRangeException.ThrowIfLessThan(Workers, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(BatchSize, 1);
-        CheckTime(BatchWait, TimeSpan.Zero, nameof(BatchWait));
-        CheckTime(HandlerTimeout, TimeSpan.FromTicks(1), nameof(HandlerTimeout));
+        ValidateDuration(BatchWait, TimeSpan.Zero, nameof(BatchWait));
+        ValidateDuration(HandlerTimeout, TimeSpan.FromTicks(1), nameof(HandlerTimeout));
         HashSet<string?> names = [.. topics, DeadLetterTopic];
         foreach (var retry in RetryTopics)
         {
-            CheckTime(retry.Delay, TimeSpan.Zero, nameof(RetryTopics), maxDays: retry.ScheduleTopic is null ? MaxDays : MaxScheduledDays);
+            var maxDelayDays = retry.ScheduleTopic is null ? MaxDays : MaxScheduledDays;
+            ValidateDuration(retry.Delay, TimeSpan.Zero, nameof(RetryTopics), maxDelayDays);
             if (!names.Add(retry.Name))
             {
                 throw new ArgumentException($"The retry topic '{retry.Name}' needs a name that no other topic of its consumer has.");
             }
         }
 
-        static void CheckTime(TimeSpan? time, TimeSpan least, string name, int maxDays = MaxDays)
+        static void ValidateDuration(TimeSpan? time, TimeSpan minimum, string name, int maxDays = MaxDays)
         {
-            ArgumentOutOfRangeException.ThrowIfLessThan(time ?? least, least, name);
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(time ?? least, TimeSpan.FromDays(maxDays), name);
+            ArgumentOutOfRangeException.ThrowIfLessThan(time ?? minimum, minimum, name);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(time ?? minimum, TimeSpan.FromDays(maxDays), name);
         }
     }
 }

@@ -51,14 +51,19 @@ internal sealed partial class Worker<TKey, TValue>(
             foreach (var record in records)
             {
                 var (read, error) = await ReadAsync(record, stopping).ConfigureAwait(false);
-                record.IsAlone = record.IsAlone || error is not null;
-                unreadable = error ?? unreadable;
+                if (error is not null)
+                {
+                    record.IsAlone = true;
+                    unreadable = error;
+                }
+
                 batch.Add(read!);
             }
 
             if (unreadable is null)
             {
-                await HandleAsync(batch, records[0].Retries + records[0].Attempts + 1, stopping).ConfigureAwait(false);
+                var attempt = records[0].Retries + records[0].Attempts + 1;
+                await HandleAsync(batch, attempt, stopping).ConfigureAwait(false);
             }
             else if (records.Count > 1)
             {
@@ -101,13 +106,13 @@ internal sealed partial class Worker<TKey, TValue>(
     private async Task HandleAsync(List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
     {
         var first = batch[0];
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         using var activity = registration.TakesBatches ? ClientTelemetry.StartProcessing(batch) : first.StartProcessing();
         activity?.SetTag("messaging.consumer.group.name", _group).SetTag("milena.attempt", attempt);
         Exception? error = null;
         try
         {
-            await handlers.RunAsync(first.TopicPartition, first.Offset, InScopeAsync, stopping).ConfigureAwait(false);
+            await handlers.RunAsync(first.TopicPartition, first.Offset, RunPipelineAsync, stopping).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -118,24 +123,25 @@ internal sealed partial class Worker<TKey, TValue>(
         finally
         {
             var topic = batch.TrueForAll(record => record.Topic == first.Topic) ? first.Topic : null;
-            ConsumerMetrics.RecordCall(_group, topic, time.GetElapsedTime(began), error);
+            ConsumerMetrics.RecordCall(_group, topic, time.GetElapsedTime(startedAt), error);
         }
 
-        Task InScopeAsync(IServiceProvider scope, CancellationToken token)
+        Task RunPipelineAsync(IServiceProvider scope, CancellationToken token)
         {
             var next = () => registration.Handle(batch, scope, token);
             HandlerContext? context = null;
             foreach (var middleware in scope.GetServices<IConsumerMiddleware>().Reverse())
             {
-                var known = context ??= new HandlerContext(_group, [.. batch.Select(Untyped)], attempt);
+                context ??= new HandlerContext(_group, [.. batch.Select(ToUntypedRecord)], attempt);
+                var handlerContext = context;
                 var inner = next;
-                next = () => middleware.InvokeAsync(known, inner, token);
+                next = () => middleware.InvokeAsync(handlerContext, inner, token);
             }
 
             return next();
         }
 
-        static ConsumedRecord<object, object> Untyped(ConsumedRecord<TKey, TValue> record) => With<TKey, TValue, object, object>(
+        static ConsumedRecord<object, object> ToUntypedRecord(ConsumedRecord<TKey, TValue> record) => With<TKey, TValue, object, object>(
             record, record.Key, record.Value);
     }
 
@@ -166,13 +172,30 @@ internal sealed partial class Worker<TKey, TValue>(
             return (null, UnreadableRecordException.Of(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
         }
 
-        ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey) => bytes is not null && serde is IRecordSerde<T> ofRecord
-            ? ofRecord.PrepareToReadAsync(bytes, new RecordPart(record.Topic, isKey, record.Headers), stopping)
-            : ValueTask.CompletedTask;
+        ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey)
+        {
+            if (bytes is null || serde is not IRecordSerde<T> recordSerde)
+            {
+                return ValueTask.CompletedTask;
+            }
 
-        T? Read<T>(ISerde<T> serde, byte[]? bytes, bool isKey) => bytes is null ? default
-            : serde is IRecordSerde<T> ofRecord ? ofRecord.Read(bytes, new RecordPart(record.Topic, isKey, record.Headers))
-            : serde.Read(bytes);
+            return recordSerde.PrepareToReadAsync(bytes, new RecordPart(record.Topic, isKey, record.Headers), stopping);
+        }
+
+        T? Read<T>(ISerde<T> serde, byte[]? bytes, bool isKey)
+        {
+            if (bytes is null)
+            {
+                return default;
+            }
+
+            if (serde is IRecordSerde<T> recordSerde)
+            {
+                return recordSerde.Read(bytes, new RecordPart(record.Topic, isKey, record.Headers));
+            }
+
+            return serde.Read(bytes);
+        }
     }
 
     private static ConsumedRecord<TNewKey, TNewValue> With<TOldKey, TOldValue, TNewKey, TNewValue>(

@@ -72,21 +72,19 @@ internal static class ClusterSetup
             };
             using var response = await connection.AskAsync<CreateTopicsResponse>(
                 ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
+            var results = response.Message.Topics;
             // The cluster is new. A topic that exists is a node's own, such as the audit topic, or comes from the request before.
-            if (response.Message.Topics.Find(topic =>
-                topic.ErrorCode is not (ErrorCode.None or ErrorCode.NotController or ErrorCode.TopicAlreadyExists))
-                is { } rejected)
+            var rejected = results.Find(topic =>
+                topic.ErrorCode is not (ErrorCode.None or ErrorCode.NotController or ErrorCode.TopicAlreadyExists));
+            if (rejected is not null)
             {
                 throw new ArgumentException(
                     $"The topic '{rejected.Name}' cannot be created: {rejected.ErrorMessage ?? rejected.ErrorCode.ToString()}", nameof(topics));
             }
 
             // Retry after NOT_CONTROLLER: the controller may change while the nodes of a new cluster find each other.
-            missing =
-            [
-                .. missing.Where(topic =>
-                    response.Message.Topics.Exists(result => result.Name == topic.Name && result.ErrorCode == ErrorCode.NotController))
-            ];
+            var retriable = results.FindAll(result => result.ErrorCode == ErrorCode.NotController);
+            missing = [.. missing.Where(topic => retriable.Exists(result => result.Name == topic.Name))];
             if (missing.Count > 0)
             {
                 await Task.Delay(Pause, cancellation).ConfigureAwait(false);

@@ -80,14 +80,14 @@ public sealed class MilenaTestBroker : IAsyncDisposable
             catch (Exception e)
             {
                 await broker.DisposeAsync().ConfigureAwait(false);
-                if (e is StartupException && (options.Nodes == 1 || attempt == StartAttempts))
-                {
-                    throw new ArgumentException(e.Message, nameof(options), e);
-                }
-
                 if (e is not StartupException)
                 {
                     throw;
+                }
+
+                if (options.Nodes == 1 || attempt == StartAttempts)
+                {
+                    throw new ArgumentException(e.Message, nameof(options), e);
                 }
             }
         }
@@ -115,7 +115,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
             while (true)
             {
                 var change = node.NextChange();
-                if (node.Running?.Metadata.WhenAppliedAsync(newest) is not { IsCompleted: false } applied)
+                var applied = node.Running?.Metadata.WhenAppliedAsync(newest);
+                if (applied is null || applied.IsCompleted)
                 {
                     break;
                 }
@@ -176,9 +177,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     }
 
     /// <summary>Whether all nodes run, and each of them sees all nodes as unfenced and all replicas as in sync.</summary>
-    internal bool IsWhole => _nodes.TrueForAll(node => node.Running?.Metadata.Current is { } image
-        && _nodes.TrueForAll(other => ClusterSetup.IsUnfenced(image, other.Id))
-        && image.TopicsById.Values.SelectMany(topic => topic.Partitions).All(partition => partition.Isr.Length == partition.Replicas.Length));
+    internal bool IsWhole => _nodes.TrueForAll(SeesHealthyCluster);
 
     /// <summary>Whether another node has learnt that this one is fenced.</summary>
     internal bool IsGivenUp(int id) =>
@@ -193,6 +192,22 @@ public sealed class MilenaTestBroker : IAsyncDisposable
 
     /// <summary>What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has asked.</summary>
     internal MetadataImage? MetadataOf(int node) => NodeOf(node).Running?.Metadata.Current;
+
+    private bool SeesHealthyCluster(TestNode node)
+    {
+        if (node.Running?.Metadata.Current is not { } image)
+        {
+            return false;
+        }
+
+        if (!_nodes.TrueForAll(other => ClusterSetup.IsUnfenced(image, other.Id)))
+        {
+            return false;
+        }
+
+        var partitions = image.TopicsById.Values.SelectMany(topic => topic.Partitions);
+        return partitions.All(partition => partition.Isr.Length == partition.Replicas.Length);
+    }
 
     private static string UrlOf(int port, string option)
     {

@@ -90,7 +90,8 @@ public sealed class TestClock : TimeProvider
             lock (_lock)
             {
                 _period = period;
-                return Set(dueTime == Timeout.InfiniteTimeSpan ? null : _clock.GetTimestamp() + dueTime.Ticks);
+                long? dueAt = dueTime == Timeout.InfiniteTimeSpan ? null : _clock.GetTimestamp() + dueTime.Ticks;
+                return Set(dueAt);
             }
         }
 
@@ -128,7 +129,8 @@ public sealed class TestClock : TimeProvider
                     return false;
                 }
 
-                Set(_period > TimeSpan.Zero ? _clock.GetTimestamp() + _period.Ticks : null);
+                long? nextDueAt = _period > TimeSpan.Zero ? _clock.GetTimestamp() + _period.Ticks : null;
+                Set(nextDueAt);
                 return true;
             }
         }
@@ -139,7 +141,14 @@ public sealed class TestClock : TimeProvider
             _dueAt = dueAt;
             lock (_clock._lock)
             {
-                _ = dueAt is null ? _clock._timers.Remove(this) : _clock._timers.Add(this);
+                if (dueAt is null)
+                {
+                    _clock._timers.Remove(this);
+                }
+                else
+                {
+                    _clock._timers.Add(this);
+                }
             }
 
             if (dueAt is null)
@@ -148,8 +157,8 @@ public sealed class TestClock : TimeProvider
             }
 
             // Rounded up: the machine's timers count whole milliseconds, and one that came too early would come again and again.
-            var left = Math.Ceiling(new TimeSpan(dueAt.Value - _clock.GetTimestamp()).TotalMilliseconds);
-            return _timer.Change(TimeSpan.FromMilliseconds(Math.Clamp(left, 0, int.MaxValue)), Timeout.InfiniteTimeSpan);
+            var remainingMs = Math.Ceiling(new TimeSpan(dueAt.Value - _clock.GetTimestamp()).TotalMilliseconds);
+            return _timer.Change(TimeSpan.FromMilliseconds(Math.Clamp(remainingMs, 0, int.MaxValue)), Timeout.InfiniteTimeSpan);
         }
     }
 }

@@ -37,7 +37,9 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
         {
             if (IsEnabled(logLevel))
             {
-                logs.Write($"node {logs.Node} {logLevel} {category}: {formatter(state, exception)}{(exception is null ? "" : $"\n{exception}")}");
+                var message = formatter(state, exception);
+                var details = exception is null ? "" : $"\n{exception}";
+                logs.Write($"node {logs.Node} {logLevel} {category}: {message}{details}");
             }
         }
     }

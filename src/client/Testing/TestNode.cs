@@ -165,13 +165,21 @@ internal sealed class TestNode(
 
     private NodeConfiguration Configuration()
     {
+        var clientAddress = AddressOf(Port);
+        var registryAddress = options.SchemaRegistry ? AddressOf(RegistryPort) : ServiceAddress.None;
+        var restAddress = options.Rest ? AddressOf(RestPort) : ServiceAddress.None;
         List<string> arguments =
         [
-            "start", "--node-id", Id.ToString(CultureInfo.InvariantCulture), "--data", folder, "--listen", AddressOf(Port), "--cluster-listen",
-            $"127.0.0.1:{clusterPort}",
-            "--registry-listen", options.SchemaRegistry ? AddressOf(RegistryPort) : ServiceAddress.None,
-            "--rest-listen", options.Rest ? AddressOf(RestPort) : ServiceAddress.None,
-            "--connect-listen", ServiceAddress.None, "--sql-listen", ServiceAddress.None, "--console-listen", ServiceAddress.None,
+            "start",
+            "--node-id", Id.ToString(CultureInfo.InvariantCulture),
+            "--data", folder,
+            "--listen", clientAddress,
+            "--cluster-listen", $"127.0.0.1:{clusterPort}",
+            "--registry-listen", registryAddress,
+            "--rest-listen", restAddress,
+            "--connect-listen", ServiceAddress.None,
+            "--sql-listen", ServiceAddress.None,
+            "--console-listen", ServiceAddress.None,
         ];
         List<string> settings = [.. Defaults, .. options.Settings.Select(setting => $"{setting.Key}={setting.Value}")];
         if (initialVoters.Count > 1)

@@ -17,7 +17,7 @@ internal class InboxLogic<TKey, TValue, TOut>(
         OnNews();
     }
 
-    protected override void Give()
+    protected override void EmitNext()
     {
         if (inbox.TryTake(out var lease, out var record))
         {
@@ -33,7 +33,7 @@ internal class InboxLogic<TKey, TValue, TOut>(
     {
         if (IsAvailable(Out))
         {
-            Give();
+            EmitNext();
         }
         else if (inbox.IsDropped)
         {
@@ -63,7 +63,7 @@ internal abstract class SourceLogic<TOut> : OutGraphStageLogic
 
     protected override object LogSource => typeof(MilenaConsumer);
 
-    public override void OnPull() => Give();
+    public override void OnPull() => EmitNext();
 
     public override void OnDownstreamFinish(Exception cause)
     {
@@ -74,7 +74,7 @@ internal abstract class SourceLogic<TOut> : OutGraphStageLogic
     public override void PostStop() => _ended(_failure);
 
     /// <summary>The stream wants an element.</summary>
-    protected abstract void Give();
+    protected abstract void EmitNext();
 
     protected void End(Exception? failure)
     {

@@ -42,7 +42,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
             session.Start(attributes, Log, (lease, inbox) => opened((lease, inbox)), GetAsyncCallback<Exception?>(End));
         }
 
-        protected override void Give()
+        protected override void EmitNext()
         {
             while (_opened.TryDequeue(out var partition))
             {
@@ -59,7 +59,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
             _opened.Enqueue(partition);
             if (IsAvailable(Out))
             {
-                Give();
+                EmitNext();
             }
         }
 

@@ -107,7 +107,7 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
             }
 
             _isEnded = true;
-            _error = _error ?? error;
+            _error ??= error;
             _isDropped = error is null;
             _capacityFreed.Release();
         }
@@ -123,7 +123,9 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
         {
             if (_next < _current.Count)
             {
-                (lease, record) = (_lease!, _current[_next++]);
+                lease = _lease!;
+                record = _current[_next];
+                _next++;
                 if (lease.TryGive(record.Offset))
                 {
                     return true;
@@ -138,7 +140,8 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
             }
         }
 
-        (lease, record) = (null!, null!);
+        lease = null!;
+        record = null!;
         return false;
     }
 

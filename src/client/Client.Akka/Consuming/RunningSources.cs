@@ -47,13 +47,15 @@ internal sealed class RunningSources : IExtension
             running = [.. _running];
         }
 
-        await Task.WhenAll(running.Select(async source =>
-        {
-            await source.StopAsync().ConfigureAwait(false);
-            await Task.WhenAny(source.IsShutdown, Task.Delay(_drainTimeout)).ConfigureAwait(false);
-            await source.ShutdownAsync().ConfigureAwait(false);
-        })).ConfigureAwait(false);
+        await Task.WhenAll(running.Select(DrainSourceAsync)).ConfigureAwait(false);
         return Done.Instance;
+    }
+
+    private async Task DrainSourceAsync(IConsumerControl source)
+    {
+        await source.StopAsync().ConfigureAwait(false);
+        await Task.WhenAny(source.IsShutdown, Task.Delay(_drainTimeout)).ConfigureAwait(false);
+        await source.ShutdownAsync().ConfigureAwait(false);
     }
 
     private sealed class Provider : ExtensionIdProvider<RunningSources>

@@ -66,7 +66,10 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
             try
             {
                 await using var writer = _writer;
-                await ((Task?)_writing ?? Task.CompletedTask).ConfigureAwait(false);
+                if (_writing is { } pendingWrite)
+                {
+                    await pendingWrite.ConfigureAwait(false);
+                }
             }
             catch (Exception e)
             {

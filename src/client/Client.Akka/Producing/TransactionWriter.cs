@@ -22,20 +22,21 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
         var sources = messages.GroupBy(message => message.PassThrough.Lease.Committer).ToList();
         try
         {
-            foreach (var ofSource in sources)
+            foreach (var sourceMessages in sources)
             {
-                var source = ofSource.Key;
+                var source = sourceMessages.Key;
                 using var holding = await source.HoldAsync().ConfigureAwait(false);
-                if (ofSource.Where(message => source.IsHeld(message.PassThrough.Lease)).ToList() is { Count: > 0 } held)
+                var ownedMessages = sourceMessages.Where(message => source.IsHeld(message.PassThrough.Lease)).ToList();
+                if (ownedMessages.Count > 0)
                 {
-                    results.AddRange(await CommitAsync(source, held).ConfigureAwait(false));
+                    results.AddRange(await CommitAsync(source, ownedMessages).ConfigureAwait(false));
                 }
             }
         }
         catch (Exception e)
         {
             // A stream may restart its sink alone. The sources must not go on, or the next commit would skip these messages.
-            sources.ForEach(ofSource => ofSource.Key.Abandon(e));
+            sources.ForEach(sourceMessages => sourceMessages.Key.Abandon(e));
             throw;
         }
 
@@ -44,34 +45,49 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private static Dictionary<PartitionLease, CommittedOffset> OffsetsOf(IEnumerable<PartitionOffset> places)
+    private static Dictionary<PartitionLease, CommittedOffset> OffsetsOf(IEnumerable<PartitionOffset> positions)
     {
         var offsets = new Dictionary<PartitionLease, CommittedOffset>();
-        foreach (var place in places)
+        foreach (var position in positions)
         {
             // The sink cannot tell a record that is filtered out from one that is late or lost, so a commit may pass neither.
-            var end = offsets.TryGetValue(place.Lease, out var next) ? next.Offset : place.Lease.CommittedEndOffset;
-            offsets[place.Lease] = place.PreviousEndOffset == end
-                ? place.Next
-                : throw new InvalidOperationException(
-                    $"Offset {place.Offset} of {place.Partition} has reached a transactional sink "
-                        + (place.Offset < end ? "again. " : $"before offset {place.PreviousEndOffset - 1}, which a commit would lose. ")
-                        + "Keep the order of each partition, and make exactly one message of each record: ProducerMessage.PassThrough sends "
-                        + "nothing, and ProducerMessage.Multi several records.");
+            var end = offsets.TryGetValue(position.Lease, out var next) ? next.Offset : position.Lease.CommittedEndOffset;
+            if (position.PreviousEndOffset != end)
+            {
+                throw CreateOutOfOrderError(position, end);
+            }
+
+            offsets[position.Lease] = position.Next;
         }
 
         return offsets;
+    }
+
+    private static InvalidOperationException CreateOutOfOrderError(PartitionOffset position, long endOffset)
+    {
+        var problem = position.Offset < endOffset
+            ? "again. "
+            : $"before offset {position.PreviousEndOffset - 1}, which a commit would lose. ";
+        return new InvalidOperationException(
+            $"Offset {position.Offset} of {position.Partition} has reached a transactional sink "
+                + problem
+                + "Keep the order of each partition, and make exactly one message of each record: ProducerMessage.PassThrough sends "
+                + "nothing, and ProducerMessage.Multi several records.");
     }
 
     private async Task<List<ProducerResult<TKey, TValue, PartitionOffset>>> CommitAsync(
         ILeaseCommitter source, List<ProducerMessage<TKey, TValue, PartitionOffset>> messages)
     {
         var offsets = OffsetsOf(messages.Select(message => message.PassThrough));
-        var producer = _producer ??=
-            client.CreateProducer(client.Options.Producer with { TransactionalId = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}" });
+        if (_producer is null)
+        {
+            var id = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}";
+            _producer = client.CreateProducer(client.Options.Producer with { TransactionalId = id });
+        }
+
+        var producer = _producer;
         await using var transaction = await producer.BeginTransactionAsync().ConfigureAwait(false);
-        var sending = messages.ConvertAll(message => Task.WhenAll(message.Records.Select(record => producer
-            .SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp).AsTask())));
+        var sending = messages.ConvertAll(message => Task.WhenAll(message.Records.Select(SendRecordAsync)));
         var positions = await Task.WhenAll(sending).ConfigureAwait(false);
         await source.AddToAsync(transaction, offsets.ToDictionary(offset => offset.Key.Partition, offset => offset.Value)).ConfigureAwait(false);
         await transaction.CommitAsync().ConfigureAwait(false);
@@ -83,5 +99,9 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
         }
 
         return [.. messages.Zip(positions, (message, written) => new ProducerResult<TKey, TValue, PartitionOffset>(message, written))];
+
+        Task<RecordPosition> SendRecordAsync(ProducerRecord<TKey, TValue> record) => producer
+            .SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp)
+            .AsTask();
     }
 }

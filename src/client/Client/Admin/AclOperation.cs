@@ -59,6 +59,13 @@ internal static class AuthorizedOperations
 
     /// <param name="bits">Bit n stands for the operation n.</param>
     /// <returns>Null if the broker does not say.</returns>
-    public static IReadOnlySet<AclOperation>? Of(int bits) =>
-        bits == NotRequested ? null : Enum.GetValues<AclOperation>().Where(operation => (bits & (1 << (int)operation)) != 0).ToHashSet();
+    public static IReadOnlySet<AclOperation>? Of(int bits)
+    {
+        if (bits == NotRequested)
+        {
+            return null;
+        }
+
+        return Enum.GetValues<AclOperation>().Where(operation => (bits & (1 << (int)operation)) != 0).ToHashSet();
+    }
 }

@@ -27,13 +27,13 @@ internal sealed class AdminCalls(ClusterLink cluster)
         where TKey : notnull
     {
         var start = cluster.Options.Time.GetTimestamp();
-        var open = new PendingKeys<TKey, TValue>(action, keys, changes, IsNew);
-        for (var attempt = 1; open.Open.Count > 0; attempt++)
+        var pending = new PendingKeys<TKey, TValue>(action, keys, changes, IsNew);
+        for (var attempt = 1; pending.Open.Count > 0; attempt++)
         {
             var remaining = cluster.Options.CallTimeout - cluster.Options.Time.GetElapsedTime(start);
             if (remaining <= TimeSpan.Zero)
             {
-                open.GiveUp(open.Open);
+                pending.GiveUp(pending.Open);
                 break;
             }
 
@@ -43,10 +43,10 @@ internal sealed class AdminCalls(ClusterLink cluster)
             }
 
             var timeout = remaining < cluster.Options.RequestTimeout ? remaining : cluster.Options.RequestTimeout;
-            await TryAsync(open, route, send, isFirst: attempt == 1, timeout, cancellation).ConfigureAwait(false);
+            await TryAsync(pending, route, send, isFirst: attempt == 1, timeout, cancellation).ConfigureAwait(false);
         }
 
-        return open.Results;
+        return pending.Results;
     }
 
     /// <summary>Executes a call about the whole cluster, or about entities that are known only from the response.</summary>
@@ -90,8 +90,9 @@ internal sealed class AdminCalls(ClusterLink cluster)
         async request =>
         {
             var topics = await Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
-            request.Settle("", ErrorCode.None, null, [.. topics.Values.SelectMany(
-                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name!, partition.PartitionIndex)))]);
+            var partitions = topics.Values.SelectMany(
+                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));
+            request.Settle("", ErrorCode.None, null, [.. partitions]);
         },
         cancellation);
 
@@ -113,11 +114,11 @@ internal sealed class AdminCalls(ClusterLink cluster)
     public void OnTopicDeleting(string topic) => _newTopics.TryRemove(topic, out _);
 
     private async Task TryAsync<TKey, TValue>(
-        PendingKeys<TKey, TValue> open, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> send, bool isFirst, TimeSpan timeout,
+        PendingKeys<TKey, TValue> pending, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> send, bool isFirst, TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
     {
-        IEnumerable<BrokerBatch<TKey>> shares;
+        IEnumerable<BrokerBatch<TKey>> batches;
         try
         {
             // Refresh the metadata before a retry: the last attempt may have failed because a leader, coordinator or broker has changed.
@@ -126,45 +127,45 @@ internal sealed class AdminCalls(ClusterLink cluster)
                 await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
             }
 
-            shares = await route(open, cancellation).ConfigureAwait(false);
+            batches = await route(pending, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
-            open.Postpone(open.Open, e.Message, wasSent: false);
+            pending.Postpone(pending.Open, e.Message, wasSent: false);
             return;
         }
 
-        await Task.WhenAll(shares.Select(share => RequestAsync(open, share, send, timeout, cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(batches.Select(batch => RequestAsync(pending, batch, send, timeout, cancellation))).ConfigureAwait(false);
     }
 
     private async Task RequestAsync<TKey, TValue>(
-        PendingKeys<TKey, TValue> open, BrokerBatch<TKey> share, Func<AdminRequest<TKey, TValue>, Task> send, TimeSpan timeout,
+        PendingKeys<TKey, TValue> pending, BrokerBatch<TKey> batch, Func<AdminRequest<TKey, TValue>, Task> send, TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
     {
         AdminRequest<TKey, TValue>? request = null;
-        var keys = share.Keys.ToHashSet();
+        var keys = batch.Keys.ToHashSet();
         try
         {
-            var connection = await cluster.ConnectAsync(share.Broker, share.Use, cancellation).ConfigureAwait(false);
-            request = new AdminRequest<TKey, TValue>(open, share.Keys, share.Broker, connection, timeout, cancellation);
-            open.Begin(keys);
+            var connection = await cluster.ConnectAsync(batch.Broker, batch.Use, cancellation).ConfigureAwait(false);
+            request = new AdminRequest<TKey, TValue>(pending, batch.Keys, batch.Broker, connection, timeout, cancellation);
+            pending.Begin(keys);
             await send(request).ConfigureAwait(false);
-            open.End(keys, share.Broker);
+            pending.End(keys, batch.Broker);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
             if (e is not ClientException)
             {
-                cluster.MarkUnresponsive(share.Broker);
+                cluster.MarkUnresponsive(batch.Broker);
             }
 
-            open.Postpone(keys, e.Message, wasSent: request is { WasSent: true });
+            pending.Postpone(keys, e.Message, wasSent: request is { WasSent: true });
         }
         catch (Exception e) when (e is NotSupportedException or InvalidOperationException and not ObjectDisposedException)
         {
             // InvalidOperationException means that the request has a field that the negotiated version cannot carry.
-            open.GiveUp(keys, ErrorCode.UnsupportedVersion, $"Broker {share.Broker} cannot do that: {e.Message}");
+            pending.GiveUp(keys, ErrorCode.UnsupportedVersion, $"Broker {batch.Broker} cannot do that: {e.Message}");
         }
     }
 

@@ -6,7 +6,7 @@ namespace Milena.Client;
 
 /// <summary>One attempt of a call: a broker, and the entities that are requested from it.</summary>
 internal sealed class AdminRequest<TKey, TValue>(
-    PendingKeys<TKey, TValue> open, IReadOnlyList<TKey> keys, int broker, IBrokerConnection connection, TimeSpan timeout,
+    PendingKeys<TKey, TValue> pending, IReadOnlyList<TKey> keys, int broker, IBrokerConnection connection, TimeSpan timeout,
     CancellationToken cancellation)
     where TKey : notnull
 {
@@ -50,11 +50,11 @@ internal sealed class AdminRequest<TKey, TValue>(
     {
         if (code == ErrorCode.None)
         {
-            open.Done(key, value);
+            pending.Done(key, value);
         }
         else
         {
-            open.Reject(key, code, message);
+            pending.Reject(key, code, message);
         }
     }
 
@@ -62,14 +62,16 @@ internal sealed class AdminRequest<TKey, TValue>(
     /// <returns>True if there is no error.</returns>
     public bool Accepts(ErrorCode code, string? message = null)
     {
-        if (code != ErrorCode.None)
+        if (code == ErrorCode.None)
         {
-            foreach (var key in Keys)
-            {
-                open.Reject(key, code, message);
-            }
+            return true;
         }
 
-        return code == ErrorCode.None;
+        foreach (var key in Keys)
+        {
+            pending.Reject(key, code, message);
+        }
+
+        return false;
     }
 }

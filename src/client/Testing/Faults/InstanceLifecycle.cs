@@ -50,20 +50,18 @@ internal sealed class InstanceLifecycle
         var client = MilenaClient.Connect(
             new InstanceTransport(broker.CreateTransport(), _link, atCommit, gotRecords), broker.BootstrapServers,
             options.Client with { Time = new SplitClock(broker.Clock, timers) });
-        using var dead = new CancellationTokenSource();
-        var running = Task.Run(() => options.Run(client, dead.Token));
+        using var killSignal = new CancellationTokenSource();
+        var running = Task.Run(() => options.Run(client, killSignal.Token));
         await Task.WhenAny(running, Killed).ConfigureAwait(false);
-        var reason = Killed.IsCompleted ? null
-            : running.Exception?.InnerException is { } error ? $"{error.GetType().Name}: {error.Message}"
-            : "Run has ended.";
+        var reason = Killed.IsCompleted ? null : DescribeExit(running);
         Kill();
 
         var ending = EndAsync();
-        var began = TimeProvider.System.GetTimestamp();
+        var startedAt = TimeProvider.System.GetTimestamp();
         while (await Task.WhenAny(ending, Task.Delay(BetweenLeaps)).ConfigureAwait(false) != ending)
         {
             timers.Advance(Leap);
-            if (TimeProvider.System.GetElapsedTime(began) > MilenaFaultTest.Timeout)
+            if (TimeProvider.System.GetElapsedTime(startedAt) > MilenaFaultTest.Timeout)
             {
                 throw new TimeoutException($"Run has not ended within {MilenaFaultTest.Timeout} after its token was cancelled.");
             }
@@ -75,9 +73,19 @@ internal sealed class InstanceLifecycle
         async Task EndAsync()
         {
             // A dead process throws nothing, so errors on the way out do not count.
-            await Task.WhenAll(dead.CancelAsync(), running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(killSignal.CancelAsync(), running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await client.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    private static string DescribeExit(Task run)
+    {
+        if (run.Exception?.InnerException is { } error)
+        {
+            return $"{error.GetType().Name}: {error.Message}";
+        }
+
+        return "Run has ended.";
     }
 }
 

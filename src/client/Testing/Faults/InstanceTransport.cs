@@ -40,20 +40,33 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
     private void Arriving(IRequestMessage request, IResponseMessage response)
     {
         ThrowIfCut();
-        switch (response)
+        if (IsAcceptedCommit(request, response))
         {
-            case OffsetCommitResponse commit when commit.Topics.SelectMany(topic => topic.Partitions)
-                .Any(partition => partition.ErrorCode == ErrorCode.None):
-            case EndTxnResponse { ErrorCode: ErrorCode.None } when request is EndTxnRequest { Committed: true }:
-                atCommit(Fault.KilledAfterCommit);
-                ThrowIfCut();
-                break;
-            case FetchResponse fetch when fetch.Responses.SelectMany(topic => topic.Partitions).Any(partition => !partition.Records.IsEmpty):
-            case ShareFetchResponse shared when shared.Responses.SelectMany(topic => topic.Partitions).Any(partition => !partition.Records.IsEmpty):
-                gotRecords();
-                break;
+            atCommit(Fault.KilledAfterCommit);
+            ThrowIfCut();
+        }
+        else if (HasRecords(response))
+        {
+            gotRecords();
         }
     }
+
+    private static bool IsAcceptedCommit(IRequestMessage request, IResponseMessage response) => response switch
+    {
+        OffsetCommitResponse commit =>
+            commit.Topics.SelectMany(topic => topic.Partitions).Any(partition => partition.ErrorCode == ErrorCode.None),
+        EndTxnResponse { ErrorCode: ErrorCode.None } => request is EndTxnRequest { Committed: true },
+        _ => false,
+    };
+
+    private static bool HasRecords(IResponseMessage response) => response switch
+    {
+        FetchResponse fetch =>
+            fetch.Responses.SelectMany(topic => topic.Partitions).Any(partition => !partition.Records.IsEmpty),
+        ShareFetchResponse fetch =>
+            fetch.Responses.SelectMany(topic => topic.Partitions).Any(partition => !partition.Records.IsEmpty),
+        _ => false,
+    };
 
     private sealed class Connection(InstanceTransport owner, IBrokerConnection connection) : IBrokerConnection
     {

@@ -48,10 +48,14 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     {
         while (!stopping.IsCancellationRequested)
         {
-            var life = this[number];
-            await using var stop = stopping.Register(life.Kill);
-            if (await life.RunAsync(broker, options, point => Spring(point, life), () => Interlocked.Increment(ref _fetches))
-                .ConfigureAwait(false) is { } reason)
+            var instance = this[number];
+            await using var stop = stopping.Register(instance.Kill);
+            var reason = await instance.RunAsync(
+                broker,
+                options,
+                atCommit: point => Spring(point, instance),
+                gotRecords: () => Interlocked.Increment(ref _fetches)).ConfigureAwait(false);
+            if (reason is not null)
             {
                 note($"  Instance {number} has ended by itself, and is started again. {reason}");
             }
@@ -64,11 +68,18 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
         }
     }
 
-    private void Spring(Fault point, InstanceLifecycle life)
+    private void Spring(Fault point, InstanceLifecycle instance)
     {
-        if (Volatile.Read(ref _trap) is { } trap && trap.Point == point && Interlocked.CompareExchange(ref _trap, null, trap) == trap)
+        var trap = Volatile.Read(ref _trap);
+        if (trap is null || trap.Point != point)
         {
-            life.Kill();
+            return;
+        }
+
+        // Several instances may commit at once. Only the one that removes the trap is killed.
+        if (Interlocked.CompareExchange(ref _trap, null, trap) == trap)
+        {
+            instance.Kill();
             trap.Sprung.SetResult();
         }
     }

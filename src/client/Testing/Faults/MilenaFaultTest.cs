@@ -115,22 +115,22 @@ public sealed class MilenaFaultTest
     private async Task InflictAsync(PlannedFault fault, CancellationToken ending)
     {
         var restarts = _instances.Restarts;
-        var life = _instances[fault.Instance];
+        var instance = _instances[fault.Instance];
         switch (fault.Kind)
         {
             case Fault.InstanceKilled:
-                life.Kill();
-                await UntilAsync(() => _instances[fault.Instance] != life, "the instance starts again", ending).ConfigureAwait(false);
+                instance.Kill();
+                await UntilAsync(() => _instances[fault.Instance] != instance, "the instance starts again", ending).ConfigureAwait(false);
                 break;
             case Fault.KilledBeforeCommit or Fault.KilledAfterCommit:
                 await _instances.KillAtAsync(fault.Kind, fault.Instance, ending).ConfigureAwait(false);
                 await UntilAsync(() => _instances.Restarts > restarts, "the instance starts again", ending).ConfigureAwait(false);
                 break;
             case Fault.InstanceCutOff:
-                life.CutOff();
+                instance.CutOff();
                 _broker.Clock.Advance(Instances.Session);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
-                life.Heal();
+                instance.Heal();
                 break;
             case Fault.NodeKilled:
                 await _broker.KillAsync(fault.Node).ConfigureAwait(false);
@@ -153,7 +153,7 @@ public sealed class MilenaFaultTest
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ending);
         timeout.CancelAfter(_options.CheckTimeout);
-        Exception? last = null;
+        Exception? lastError = null;
         do
         {
             try
@@ -164,14 +164,18 @@ public sealed class MilenaFaultTest
             catch (Exception e)
             {
                 // What an earlier call has found says more than the cancellation of the last one.
-                last = e is OperationCanceledException && timeout.IsCancellationRequested ? last : e;
+                var isTimeout = e is OperationCanceledException && timeout.IsCancellationRequested;
+                if (!isTimeout)
+                {
+                    lastError = e;
+                }
             }
 
             await Task.Delay(BetweenChecks, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (!timeout.IsCancellationRequested);
 
-        throw last ?? new TimeoutException($"Check has not returned within the CheckTimeout of {_options.CheckTimeout}.");
+        throw lastError ?? new TimeoutException($"Check has not returned within the CheckTimeout of {_options.CheckTimeout}.");
     }
 
     /// <summary>A fault that comes while the application still recovers would find nothing in progress.</summary>
@@ -181,14 +185,14 @@ public sealed class MilenaFaultTest
         return UntilAsync(() => _instances.Fetches > before, "an instance reads records with the client that Run has got", ending);
     }
 
-    private static async Task UntilAsync(Func<bool> condition, string what, CancellationToken ending)
+    private static async Task UntilAsync(Func<bool> condition, string description, CancellationToken ending)
     {
-        var began = TimeProvider.System.GetTimestamp();
+        var startedAt = TimeProvider.System.GetTimestamp();
         while (!condition())
         {
-            if (TimeProvider.System.GetElapsedTime(began) > Timeout)
+            if (TimeProvider.System.GetElapsedTime(startedAt) > Timeout)
             {
-                throw new TimeoutException($"Not within {Timeout}: {what}.");
+                throw new TimeoutException($"Not within {Timeout}: {description}.");
             }
 
             await Task.Delay(Pace, ending).ConfigureAwait(false);

@@ -9,12 +9,22 @@ internal sealed record PlannedFault(Fault Kind, int Instance, int Node, TimeSpan
     {
         var random = new Random(seed);
         var kinds = options.Faults.Where(kind => kind != Fault.NodeCutOff || options.Broker.Nodes >= 3).ToList();
-        return
-        [
-            .. Enumerable.Range(0, options.Rounds).SelectMany(_ => kinds.OrderBy(_ => random.Next())).Select(kind => new PlannedFault(
-                kind, random.Next(options.Instances) + 1, random.Next(options.Broker.Nodes) + 1, TimeSpan.FromMilliseconds(random.Next(50, 500)),
-                TimeSpan.FromMilliseconds(random.Next(100, 1000)), TimeSpan.FromMinutes(random.Next(1, 31)))),
-        ];
+        List<PlannedFault> plan = [];
+        for (var round = 0; round < options.Rounds; round++)
+        {
+            foreach (var kind in kinds.OrderBy(_ => random.Next()))
+            {
+                plan.Add(new PlannedFault(
+                    kind,
+                    Instance: random.Next(options.Instances) + 1,
+                    Node: random.Next(options.Broker.Nodes) + 1,
+                    Peace: TimeSpan.FromMilliseconds(random.Next(50, 500)),
+                    Length: TimeSpan.FromMilliseconds(random.Next(100, 1000)),
+                    Jump: TimeSpan.FromMinutes(random.Next(1, 31))));
+            }
+        }
+
+        return plan;
     }
 
     public override string ToString() => Kind switch
