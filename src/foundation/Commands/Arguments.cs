@@ -19,9 +19,9 @@ public sealed class Arguments
     /// <param name="flags">The options that take no value.</param>
     public Arguments(IReadOnlyList<string> arguments, string[] options, string[] flags)
     {
-        for (var at = 0; at < arguments.Count; at++)
+        for (var index = 0; index < arguments.Count; index++)
         {
-            var argument = arguments[at];
+            var argument = arguments[index];
             if (!argument.StartsWith('-') || argument == "-")
             {
                 _words.Add(argument);
@@ -34,18 +34,27 @@ public sealed class Arguments
                 continue;
             }
 
-            var equals = argument.IndexOf('=');
-            var name = equals < 0 ? argument : argument[..equals];
+            var equalsIndex = argument.IndexOf('=');
+            var name = equalsIndex < 0 ? argument : argument[..equalsIndex];
             if (!options.Contains(name))
             {
                 throw new CommandException(
                     $"Unknown option '{name}'.{Hints.For(name, [.. options, .. flags, "--help"])} Try --help behind the command");
             }
 
-            var value = equals >= 0 ? argument[(equals + 1)..]
-                : ++at < arguments.Count ? arguments[at]
-                : throw new CommandException($"The option {name} needs a value.");
-            _options.Add(new(name, value));
+            if (equalsIndex >= 0)
+            {
+                _options.Add(new(name, argument[(equalsIndex + 1)..]));
+                continue;
+            }
+
+            index++;
+            if (index >= arguments.Count)
+            {
+                throw new CommandException($"The option {name} needs a value.");
+            }
+
+            _options.Add(new(name, arguments[index]));
         }
     }
 

@@ -5,7 +5,7 @@ namespace Milena.Commands;
 /// <summary>Suggests the command, option or value that a user has meant.</summary>
 public static class Hints
 {
-    /// <summary>The words of Kafka's tools and of other programs, each with Milena's. The first that a command has is suggested.</summary>
+    /// <summary>Maps the words of other tools to Milena's. The first one that the command knows is suggested.</summary>
     private static readonly (string[] Typed, string[] Meant)[] Synonyms =
     [
         (["ls"], ["list", "subjects", "status"]),
@@ -40,14 +40,14 @@ public static class Hints
         (["-v"], ["--version"]),
     ];
 
-    /// <summary>A request with a blank before it, to follow an error; empty if nothing is near.</summary>
-    public static string For(string typed, params IEnumerable<string> known) => Find(typed, known) is { } meant ? $" Did you mean '{meant}'?" : "";
+    /// <summary>A "Did you mean" question with a leading space, to follow an error; empty if no name is similar.</summary>
+    public static string For(string typed, params IEnumerable<string> known) => Find(typed, known) is { } suggestion ? $" Did you mean '{suggestion}'?" : "";
 
-    /// <returns>Null if nothing is near.</returns>
+    /// <returns>The known name to suggest; null if none is a synonym or has a similar spelling.</returns>
     public static string? Find(string typed, IEnumerable<string> known)
     {
         var names = known.ToList();
-        return Synonyms.Where(synonym => synonym.Typed.Contains(typed)).SelectMany(synonym => synonym.Meant).FirstOrDefault(names.Contains)
-            ?? Spelling.Nearest(typed, names);
+        var synonyms = Synonyms.Where(entry => entry.Typed.Contains(typed)).SelectMany(entry => entry.Meant);
+        return synonyms.FirstOrDefault(names.Contains) ?? Spelling.Nearest(typed, names);
     }
 }

@@ -18,31 +18,36 @@ public static class SafeText
         ]);
 
     /// <summary>Text that stays on its line: control characters become escapes as JSON has them.</summary>
-    public static string Line(string text) => Escape(text, keeps: "");
+    public static string Line(string text) => Escape(text, allowed: "");
 
     /// <summary>Text that may have several lines.</summary>
-    public static string Lines(string text) => Escape(text.ReplaceLineEndings("\n"), keeps: "\n\t");
+    public static string Lines(string text) => Escape(text.ReplaceLineEndings("\n"), allowed: "\n\t");
 
-    private static string Escape(string text, string keeps)
+    private static string Escape(string text, string allowed)
     {
         if (!text.AsSpan().ContainsAny(Unsafe))
         {
             return text;
         }
 
-        var safe = new StringBuilder(text.Length + 16);
+        var escaped = new StringBuilder(text.Length + 16);
         foreach (var character in text)
         {
+            if (!Unsafe.Contains(character) || allowed.Contains(character))
+            {
+                escaped.Append(character);
+                continue;
+            }
+
             _ = character switch
             {
-                _ when !Unsafe.Contains(character) || keeps.Contains(character) => safe.Append(character),
-                '\n' => safe.Append("\\n"),
-                '\r' => safe.Append("\\r"),
-                '\t' => safe.Append("\\t"),
-                _ => safe.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}"),
+                '\n' => escaped.Append("\\n"),
+                '\r' => escaped.Append("\\r"),
+                '\t' => escaped.Append("\\t"),
+                _ => escaped.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}"),
             };
         }
 
-        return safe.ToString();
+        return escaped.ToString();
     }
 }

@@ -24,9 +24,9 @@ internal static class ClearTextHttp2
     {
         if (await BeginsWithPrefaceAsync(connection))
         {
-            var agreed = new AgreedHttp2();
-            connection.Features.Set<ITlsConnectionFeature>(agreed);
-            connection.Features.Set<ITlsApplicationProtocolFeature>(agreed);
+            var negotiation = new AgreedHttp2();
+            connection.Features.Set<ITlsConnectionFeature>(negotiation);
+            connection.Features.Set<ITlsApplicationProtocolFeature>(negotiation);
         }
 
         await next(connection);
@@ -34,22 +34,25 @@ internal static class ClearTextHttp2
 
     private static async Task<bool> BeginsWithPrefaceAsync(ConnectionContext connection)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
-        limit.CancelAfter(FirstBytesTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
+        timeout.CancelAfter(FirstBytesTimeout);
         var input = connection.Transport.Input;
         try
         {
             while (true)
             {
-                var read = await input.ReadAsync(limit.Token);
-                var begin = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, Preface.Length)).ToArray();
-                var mayBe = Preface.StartsWith(begin);
-                var isKnown = !mayBe || begin.Length == Preface.Length || read.IsCompleted;
-                input.AdvanceTo(read.Buffer.Start, isKnown ? read.Buffer.Start : read.Buffer.End);
-                if (isKnown)
+                var read = await input.ReadAsync(timeout.Token);
+                var firstBytes = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, Preface.Length)).ToArray();
+                var matchesSoFar = Preface.StartsWith(firstBytes);
+                var hasEnoughBytes = firstBytes.Length == Preface.Length;
+                if (!matchesSoFar || hasEnoughBytes || read.IsCompleted)
                 {
-                    return mayBe && begin.Length == Preface.Length;
+                    // Nothing is consumed, so that Kestrel reads the same bytes.
+                    input.AdvanceTo(consumed: read.Buffer.Start, examined: read.Buffer.Start);
+                    return matchesSoFar && hasEnoughBytes;
                 }
+
+                input.AdvanceTo(consumed: read.Buffer.Start, examined: read.Buffer.End);
             }
         }
         catch (OperationCanceledException)

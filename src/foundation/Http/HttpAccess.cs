@@ -101,68 +101,106 @@ public static class HttpAccess
     internal static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, HttpSecurity security, HttpApi api)
     {
         var route = context.GetEndpoint()?.Metadata;
-        if (route?.GetMetadata<OpenToEverybody>() is null)
+        if (route?.GetMetadata<OpenToEverybody>() is not null)
         {
-            // Use the connection's address, not forwarding headers, because any client can send those.
-            var host = HostOf(context.Connection.RemoteIpAddress);
-            // Earlier middleware may have authenticated the request by a session, and then also ends it with that session.
-            var ofSession = context.Caller();
-            var caller = security.Logins is { } logins
-                ? ofSession ?? await LogInAsync(context, logins, host)
-                : new HttpCaller(Principal.Anonymous, host, AllowAllAuthorizer.Instance);
-            if (security.Audit is { } audit)
-            {
-                var pattern = (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
-                caller = caller with { Audit = audit, Request = ($"{api.Name}.{context.Request.Method} {pattern}", context.Request.Path) };
-            }
+            await next(context);
+            return;
+        }
 
-            if (security.Logins is not null)
-            {
-                context.Features.Set(caller);
-            }
+        // Use the connection's address, not forwarding headers, because any client can send those.
+        var host = HostOf(context.Connection.RemoteIpAddress);
+        // Earlier middleware may have authenticated the request by a session, and then also ends it with that session.
+        var sessionCaller = context.Caller();
+        HttpCaller caller;
+        if (security.Logins is { } logins)
+        {
+            caller = sessionCaller ?? await LogInAsync(context, logins, host);
+        }
+        else
+        {
+            caller = new HttpCaller(Principal.Anonymous, host, AllowAllAuthorizer.Instance);
+        }
 
-            var right = route?.GetMetadata<ClusterRight>()
-                ?? new ClusterRight(HttpMethods.IsGet(context.Request.Method) ? Operation.Describe : Operation.Alter);
-            if (api.NeedsClusterRights && right.Operation is { } operation)
-            {
-                Require(caller, operation, Resource.Cluster);
-            }
+        if (security.Audit is { } audit)
+        {
+            var pattern = (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
+            var requestName = $"{api.Name}.{context.Request.Method} {pattern}";
+            caller = caller with { Audit = audit, Request = (requestName, context.Request.Path) };
+        }
 
-            if (security.Logins is not null && security.MaxSession > TimeSpan.Zero)
-            {
-                await ServeWhileLoggedInAsync(context, next, security, caller, api.NeedsClusterRights ? right.Operation : null, ofSession);
-                return;
-            }
+        if (security.Logins is not null)
+        {
+            context.Features.Set(caller);
+        }
+
+        var requiredOperation = api.NeedsClusterRights ? GetClusterOperation(route, context.Request.Method) : null;
+        if (requiredOperation is { } operation)
+        {
+            Require(caller, operation, Resource.Cluster);
+        }
+
+        if (security.Logins is not null && security.MaxSession > TimeSpan.Zero)
+        {
+            await ServeWhileLoggedInAsync(context, next, security, caller, requiredOperation, sessionCaller);
+            return;
         }
 
         await next(context);
     }
 
     /// <summary>A client's address as access rules name it.</summary>
-    public static string HostOf(IPAddress? address) =>
-        address is null ? "" : (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+    public static string HostOf(IPAddress? address) => address switch
+    {
+        null => "",
+        { IsIPv4MappedToIPv6: true } => address.MapToIPv4().ToString(),
+        _ => address.ToString(),
+    };
+
+    /// <returns>Null for a route that checks permissions itself.</returns>
+    private static Operation? GetClusterOperation(EndpointMetadataCollection? route, string method)
+    {
+        if (route?.GetMetadata<ClusterRight>() is { } right)
+        {
+            return right.Operation;
+        }
+
+        return HttpMethods.IsGet(method) ? Operation.Describe : Operation.Alter;
+    }
 
     /// <summary>Aborts a long request, such as a stream or a WebSocket, once it would no longer be admitted.</summary>
     /// <remarks>HTTP cannot authenticate again within a request, so the node periodically checks the credentials that the client sent.</remarks>
-    /// <param name="needed">The operation that must be allowed on the cluster; null for none.</param>
+    /// <param name="requiredOperation">The operation that must be allowed on the cluster; null for none.</param>
     private static async Task ServeWhileLoggedInAsync(
-        HttpContext context, RequestDelegate next, HttpSecurity security, HttpCaller caller, Operation? needed, HttpCaller? ofSession)
+        HttpContext context, RequestDelegate next, HttpSecurity security, HttpCaller caller, Operation? requiredOperation, HttpCaller? sessionCaller)
     {
         // Read these values first: the context is not thread-safe, and from here on the request's handler uses it.
         var authorization = (string?)context.Request.Headers.Authorization;
         var certificate = context.Connection.ClientCertificate;
         var lifetime = context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
-        var gone = context.RequestAborted;
+        var requestAborted = context.RequestAborted;
         var serving = next(context);
         try
         {
-            HttpCaller? again;
-            do
+            while (true)
             {
                 await serving.WaitAsync(security.MaxSession).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                again = serving.IsCompleted ? null : ofSession ?? await security.Logins!.LogInAsync(authorization, certificate, caller.Host, gone);
+                if (serving.IsCompleted)
+                {
+                    break;
+                }
+
+                var currentCaller = sessionCaller
+                    ?? await security.Logins!.LogInAsync(authorization, certificate, caller.Host, requestAborted);
+                if (currentCaller is null || currentCaller.Principal != caller.Principal)
+                {
+                    break;
+                }
+
+                if (requiredOperation is { } operation && !currentCaller.WouldAllow(operation, Resource.Cluster))
+                {
+                    break;
+                }
             }
-            while (again?.Principal == caller.Principal && (needed is not { } operation || again.WouldAllow(operation, Resource.Cluster)));
         }
         finally
         {
@@ -178,11 +216,15 @@ public static class HttpAccess
     private static async Task<HttpCaller> LogInAsync(HttpContext context, IHttpLogins logins, string host)
     {
         var header = context.Request.Headers.Authorization;
-        if (header.Count <= 1
-            && await logins.LogInAsync(
-                header.Count == 0 ? null : header.ToString(), context.Connection.ClientCertificate, host, context.RequestAborted) is { } caller)
+        if (header.Count <= 1)
         {
-            return caller;
+            var authorization = header.Count == 0 ? null : header.ToString();
+            var certificate = context.Connection.ClientCertificate;
+            var caller = await logins.LogInAsync(authorization, certificate, host, context.RequestAborted);
+            if (caller is not null)
+            {
+                return caller;
+            }
         }
 
         context.Response.Headers.WWWAuthenticate = logins.Challenges.ToArray();

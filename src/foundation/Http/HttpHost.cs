@@ -42,9 +42,11 @@ public sealed partial class HttpHost : IAsyncDisposable
         _application = application;
         _api = api;
         _logger = logger;
-        _rate = limits.RequestsPerSecond is { } max
-            ? new FixedWindowRateLimiter(new FixedWindowRateLimiterOptions { PermitLimit = max, Window = TimeSpan.FromSeconds(1) })
-            : null;
+        if (limits.RequestsPerSecond is { } max)
+        {
+            var options = new FixedWindowRateLimiterOptions { PermitLimit = max, Window = TimeSpan.FromSeconds(1) };
+            _rate = new FixedWindowRateLimiter(options);
+        }
     }
 
     /// <summary>The actual address. If port 0 was requested, it has the port that was chosen.</summary>
@@ -93,6 +95,26 @@ public sealed partial class HttpHost : IAsyncDisposable
     private static async Task<HttpHost> ServeAsync(
         IReadOnlyList<Socket> sockets, Task? ready, HttpApi api, ILoggerFactory logs, HttpLimits limits, HttpSecurity? security)
     {
+        var application = BuildApplication(sockets, ready, api, logs, limits, security);
+        var host = new HttpHost(application, api, limits, logs.CreateLogger("Milena.Http"));
+        application.Use((context, next) => host.RespondAsync(context, next));
+        AddMiddleware(application, (IPEndPoint)sockets[0].LocalEndPoint!, api, limits, security);
+        api.Map(application);
+        try
+        {
+            await application.StartAsync();
+            return host;
+        }
+        catch
+        {
+            await application.DisposeAsync();
+            throw;
+        }
+    }
+
+    private static WebApplication BuildApplication(
+        IReadOnlyList<Socket> sockets, Task? ready, HttpApi api, ILoggerFactory logs, HttpLimits limits, HttpSecurity? security)
+    {
         // The default is the working directory, which may be gone when a node loads a server.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
@@ -115,10 +137,12 @@ public sealed partial class HttpHost : IAsyncDisposable
         builder.Services.AddSingleton(RequestTraces.WithoutRequestLog(logs));
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = limits.StopTimeout);
         api.Pages?.AddServices(builder.Services);
-        var application = builder.Build();
-        var host = new HttpHost(application, api, limits, logs.CreateLogger("Milena.Http"));
-        application.Use((context, next) => host.RespondAsync(context, next));
-        var listen = (IPEndPoint)sockets[0].LocalEndPoint!;
+        return builder.Build();
+    }
+
+    private static void AddMiddleware(
+        WebApplication application, IPEndPoint listen, HttpApi api, HttpLimits limits, HttpSecurity? security)
+    {
         application.Use(new SiteGuard(listen.Address, api, security ?? new HttpSecurity()).CheckRequestAsync);
         if (api.Pages is null)
         {
@@ -137,7 +161,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         {
             // Without a route, report that error instead of refusing the request's media types.
             var route = context.GetEndpoint() as RouteEndpoint;
-            JsonExchange.Negotiate(context, route?.Metadata.GetMetadata<ServedTypes>()?.MediaTypes ?? api.MediaTypes, mayReject: route is not null);
+            var mediaTypes = route?.Metadata.GetMetadata<ServedTypes>()?.MediaTypes ?? api.MediaTypes;
+            JsonExchange.Negotiate(context, mediaTypes, mayReject: route is not null);
             return next(context);
         });
         if (!api.IsOfBroker)
@@ -146,21 +171,13 @@ public sealed partial class HttpHost : IAsyncDisposable
         }
 
         api.Pages?.Use(application);
-        api.Map(application);
-        try
-        {
-            await application.StartAsync();
-            return host;
-        }
-        catch
-        {
-            await application.DisposeAsync();
-            throw;
-        }
     }
 
-    private static RequestDelegate InlineOr(RequestDelegate asService) => context =>
-        context.GetEndpoint()?.Metadata.GetMetadata<InlineHandler>() is { } inline ? inline.RespondAsync(context, asService) : asService(context);
+    private static RequestDelegate InlineOr(RequestDelegate runAsService) => context =>
+    {
+        var inline = context.GetEndpoint()?.Metadata.GetMetadata<InlineHandler>();
+        return inline is null ? runAsService(context) : inline.RespondAsync(context, runAsService);
+    };
 
     private static async Task RunAsServiceAsync(HttpContext context, RequestDelegate next, HttpApi api, HttpLimits limits)
     {
@@ -168,8 +185,15 @@ public sealed partial class HttpHost : IAsyncDisposable
         context.Response.OnStarting(AddRetryAfter, context.Response);
         try
         {
-            // Blazor chooses the threads of pages itself.
-            await (api.Pages is null ? ServiceThreads.Run(() => next(context)) : next(context));
+            if (api.Pages is null)
+            {
+                await ServiceThreads.Run(() => next(context));
+            }
+            else
+            {
+                // Blazor chooses the threads of pages itself.
+                await next(context);
+            }
         }
         catch (MemoryLimitException e)
         {
@@ -210,8 +234,10 @@ public sealed partial class HttpHost : IAsyncDisposable
                 new TlsHandshakeCallbackOptions
                 {
                     OnConnection = client =>
-                        new ValueTask<SslServerAuthenticationOptions>(
-                            tls(HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address)))
+                    {
+                        var host = HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address);
+                        return new ValueTask<SslServerAuthenticationOptions>(tls(host));
+                    },
                 });
         }
         else if (api.HasHttp2)
@@ -222,8 +248,8 @@ public sealed partial class HttpHost : IAsyncDisposable
 
     private async Task RespondAsync(HttpContext context, RequestDelegate next)
     {
-        var began = Stopwatch.GetTimestamp();
-        using var continued = RequestTraces.Start(context.Request);
+        var startedAt = Stopwatch.GetTimestamp();
+        using var requestSpan = RequestTraces.Start(context.Request);
         // The feature exists only while a metrics listener is attached.
         context.Features.Get<IHttpMetricsTagsFeature>()?.Tags.Add(new("api", _api.Name));
         try
@@ -239,8 +265,8 @@ public sealed partial class HttpHost : IAsyncDisposable
             if (context.Response is { HasStarted: false, ContentLength: null, StatusCode: >= 400 and var status })
             {
                 // No route took the request.
-                await WriteErrorAsync(
-                    context, status, status, $"HTTP {status} {Microsoft.AspNetCore.WebUtilities.ReasonPhrases.GetReasonPhrase(status)}");
+                var reason = Microsoft.AspNetCore.WebUtilities.ReasonPhrases.GetReasonPhrase(status);
+                await WriteErrorAsync(context, status, status, $"HTTP {status} {reason}");
             }
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
@@ -249,14 +275,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
-            var (status, code, message) = e switch
-            {
-                RejectedException rejected => (rejected.Status, rejected.ErrorCode, rejected.Message),
-                BadHttpRequestException bad => (bad.StatusCode, bad.StatusCode, bad.Message),
-                _ when e.IsShortage() => (StatusCodes.Status503ServiceUnavailable, StatusCodes.Status503ServiceUnavailable,
-                    "This node is short of memory, disk space or file descriptors. Try again."),
-                _ => (StatusCodes.Status500InternalServerError, StatusCodes.Status500InternalServerError, "Internal Server Error"),
-            };
+            var (status, code, message) = MapToHttpError(e);
             if (e is RejectedException && status >= StatusCodes.Status500InternalServerError)
             {
                 RequestRefused(_logger, _api.Name, context.Request.Method, context.Request.Path, code, message);
@@ -283,10 +302,19 @@ public sealed partial class HttpHost : IAsyncDisposable
                     context.Request.Method,
                     context.Request.Path,
                     context.Response.StatusCode,
-                    Stopwatch.GetElapsedTime(began).TotalMilliseconds);
+                    Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
             }
         }
     }
+
+    private static (int Status, int Code, string Message) MapToHttpError(Exception error) => error switch
+    {
+        RejectedException rejected => (rejected.Status, rejected.ErrorCode, rejected.Message),
+        BadHttpRequestException badRequest => (badRequest.StatusCode, badRequest.StatusCode, badRequest.Message),
+        _ when error.IsShortage() => (StatusCodes.Status503ServiceUnavailable, StatusCodes.Status503ServiceUnavailable,
+            "This node is short of memory, disk space or file descriptors. Try again."),
+        _ => (StatusCodes.Status500InternalServerError, StatusCodes.Status500InternalServerError, "Internal Server Error"),
+    };
 
     private Task WriteErrorAsync(HttpContext context, int status, int code, string message)
     {

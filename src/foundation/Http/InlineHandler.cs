@@ -52,9 +52,15 @@ public sealed record InlineHandler(Func<HttpContext, byte[], ValueTask<bool>> Tr
         }
 
         var reader = context.Request.BodyReader;
-        var arrived = (await reader.ReadAsync()).Buffer;
-        var body = arrived.Length == length ? arrived.ToArray() : null;
-        reader.AdvanceTo(body is null ? arrived.Start : arrived.End);
+        var buffer = (await reader.ReadAsync()).Buffer;
+        if (buffer.Length != length)
+        {
+            reader.AdvanceTo(buffer.Start);
+            return null;
+        }
+
+        var body = buffer.ToArray();
+        reader.AdvanceTo(buffer.End);
         return body;
     }
 }

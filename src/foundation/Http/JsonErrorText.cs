@@ -25,13 +25,23 @@ public static class JsonErrorText
         }
 
         var path = problem.Path is { Length: > 1 } found ? found : "$";
-        var place = path == "$" ? "it" : $"'{path[(path[1] == '.' ? 2 : 1)..]}'";
+        var place = path switch
+        {
+            "$" => "it",
+            [_, '.', ..] => $"'{path[2..]}'",
+            _ => $"'{path[1..]}'",
+        };
         if (problem.InnerException?.Message.Contains("surrogate", StringComparison.Ordinal) == true)
         {
             return $"{place} holds half a surrogate pair, which is no character";
         }
 
-        return Find(type, path) is { } expected ? $"{place} must be {Describe(expected)}" : $"{place} is not allowed";
+        if (Find(type, path) is not { } expected)
+        {
+            return $"{place} is not allowed";
+        }
+
+        return $"{place} must be {Describe(expected)}";
     }
 
     /// <summary>The type that the path leads to; null if the path does not exist in the types.</summary>
@@ -63,14 +73,19 @@ public static class JsonErrorText
         var isQuoted = false;
         foreach (var letter in path.Skip(1))
         {
-            isQuoted ^= letter == '\'';
+            if (letter == '\'')
+            {
+                isQuoted = !isQuoted;
+                continue;
+            }
+
             if (letter is '.' or '[' && !isQuoted && step.Length > 0)
             {
                 yield return step.ToString();
                 step.Clear();
             }
 
-            if (isQuoted ? letter != '\'' : letter is not ('.' or '[' or ']' or '\''))
+            if (isQuoted || letter is not ('.' or '[' or ']'))
             {
                 step.Append(letter);
             }
@@ -85,14 +100,11 @@ public static class JsonErrorText
     private static string Describe(JsonTypeInfo expected)
     {
         var type = Nullable.GetUnderlyingType(expected.Type) ?? expected.Type;
-        var required = expected.Kind == JsonTypeInfoKind.Object
-            ? expected.Properties.Where(property => property.IsRequired).Select(property => $"'{property.Name}'").ToList()
-            : [];
         return expected.Kind switch
         {
             JsonTypeInfoKind.Enumerable => "an array",
-            JsonTypeInfoKind.Object when required.Count > 0 => $"an object with {string.Join(" and ", required)}",
-            JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary => "an object",
+            JsonTypeInfoKind.Object => DescribeObject(expected),
+            JsonTypeInfoKind.Dictionary => "an object",
             _ when type == typeof(string) => "a string",
             _ when type == typeof(bool) => "true or false",
             _ when type == typeof(int) => $"a whole number up to {int.MaxValue}",
@@ -100,5 +112,14 @@ public static class JsonErrorText
             _ when type.IsPrimitive || type == typeof(decimal) => "a number",
             _ => "valid JSON without members that come twice",
         };
+    }
+
+    private static string DescribeObject(JsonTypeInfo type)
+    {
+        var required = type.Properties
+            .Where(property => property.IsRequired)
+            .Select(property => $"'{property.Name}'")
+            .ToList();
+        return required.Count > 0 ? $"an object with {string.Join(" and ", required)}" : "an object";
     }
 }

@@ -25,19 +25,22 @@ public static class JsonExchange
         }
         catch (JsonException e)
         {
-            throw context.Request.ContentLength == 0
-                ? new RejectedException(StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e)
-                : Unreadable(e, type);
+            if (context.Request.ContentLength == 0)
+            {
+                throw new RejectedException(StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e);
+            }
+
+            throw Unreadable(e, type);
         }
     }
 
     /// <summary>The error for a body that is no JSON or of another shape.</summary>
     /// <param name="type">The type that the body was read as; null if the body is not valid JSON.</param>
-    public static RejectedException Unreadable(JsonException cause, JsonTypeInfo? type = null) =>
-        new(
-            StatusCodes.Status400BadRequest,
-            $"The request's body cannot be read: {(type is null ? $"it is no valid JSON: {cause.Message.TrimEnd('.')}" : cause.InWords(type))}.",
-            cause);
+    public static RejectedException Unreadable(JsonException cause, JsonTypeInfo? type = null)
+    {
+        var reason = type is null ? $"it is no valid JSON: {cause.Message.TrimEnd('.')}" : cause.InWords(type);
+        return new(StatusCodes.Status400BadRequest, $"The request's body cannot be read: {reason}.", cause);
+    }
 
     public static Task WriteJsonAsync<T>(this HttpContext context, T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
         WriteAsync(context, JsonSerializer.SerializeToUtf8Bytes(value, type), status);
@@ -46,8 +49,9 @@ public static class JsonExchange
     public static Task WriteAsync(this HttpContext context, ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
     {
         var response = context.Response;
-        (response.StatusCode, response.ContentType, response.ContentLength) =
-            (status, MediaTypeOf(context), json.Length);
+        response.StatusCode = status;
+        response.ContentType = MediaTypeOf(context);
+        response.ContentLength = json.Length;
         return response.Body.WriteAsync(json, context.RequestAborted).AsTask();
     }
 
@@ -105,16 +109,29 @@ public static class JsonExchange
                 $"None of these media types is served: {request.Headers.Accept}. Use one of {string.Join(", ", mediaTypes)}.");
         }
 
-        if (request.ContentType is { Length: > 0 } sent
-            && !mediaTypes.Contains(sent)
-            && !(MediaTypeHeaderValue.TryParse(sent, out var type)
-                && (Knows(mediaTypes, type) || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))))
+        if (request.ContentType is { Length: > 0 } contentType && !CanReadContentType(contentType, mediaTypes))
         {
             throw new RejectedException(
                 StatusCodes.Status415UnsupportedMediaType,
-                $"Bodies of type {sent} are not read. Send a header 'Content-Type' with the one of these that describes the body: "
+                $"Bodies of type {contentType} are not read. Send a header 'Content-Type' with the one of these that describes the body: "
                     + $"{string.Join(", ", mediaTypes)}.");
         }
+    }
+
+    private static bool CanReadContentType(string contentType, IReadOnlyList<string> mediaTypes)
+    {
+        if (mediaTypes.Contains(contentType))
+        {
+            return true;
+        }
+
+        if (!MediaTypeHeaderValue.TryParse(contentType, out var type))
+        {
+            return false;
+        }
+
+        return Knows(mediaTypes, type)
+            || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase);
     }
 
     private static string MediaTypeOf(HttpContext context) => context.Features.Get<ResponseType>()?.MediaType ?? "application/json";
@@ -144,11 +161,15 @@ public static class JsonExchange
 
         // If weights are equal, the server's preference decides: the first type wins.
         string? chosen = null;
-        var best = 0d;
+        var bestWeight = 0d;
         foreach (var type in mediaTypes)
         {
             var weight = WeightOf(new MediaTypeHeaderValue(type), ranges);
-            (chosen, best) = weight > best ? (type, weight) : (chosen, best);
+            if (weight > bestWeight)
+            {
+                chosen = type;
+                bestWeight = weight;
+            }
         }
 
         return chosen;
@@ -157,14 +178,28 @@ public static class JsonExchange
     /// <summary>The weight of the most specific range that includes the type.</summary>
     private static double WeightOf(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges) =>
         ranges.Where(range => Includes(range, type))
-            .OrderBy(range => range.MatchesAllTypes ? 2 : range.MatchesAllSubTypes ? 1 : 0)
+            .OrderBy(CountWildcards)
             .Select(range => range.Quality ?? 1)
             .FirstOrDefault();
 
+    private static int CountWildcards(MediaTypeHeaderValue range) => range switch
+    {
+        { MatchesAllTypes: true } => 2,
+        { MatchesAllSubTypes: true } => 1,
+        _ => 0,
+    };
+
     // Do not use IsSubsetOf alone: for it, application/json includes every type that ends with +json.
-    private static bool Includes(MediaTypeHeaderValue range, MediaTypeHeaderValue type) =>
-        type.MediaType.Equals(range.MediaType, StringComparison.OrdinalIgnoreCase)
-        || ((range.MatchesAllSubTypes || range.MatchesAllSubTypesWithoutSuffix) && type.IsSubsetOf(new MediaTypeHeaderValue(range.MediaType)));
+    private static bool Includes(MediaTypeHeaderValue range, MediaTypeHeaderValue type)
+    {
+        if (type.MediaType.Equals(range.MediaType, StringComparison.OrdinalIgnoreCase))
+        {
+            return true;
+        }
+
+        var hasWildcard = range.MatchesAllSubTypes || range.MatchesAllSubTypesWithoutSuffix;
+        return hasWildcard && type.IsSubsetOf(new MediaTypeHeaderValue(range.MediaType));
+    }
 
     private static bool Knows(IReadOnlyList<string> mediaTypes, MediaTypeHeaderValue type) =>
         mediaTypes.Any(known => type.MediaType.Equals(known, StringComparison.OrdinalIgnoreCase));

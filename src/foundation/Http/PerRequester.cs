@@ -31,63 +31,65 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (!_kept.TryGetValue(requester, out var kept))
+            if (!_kept.TryGetValue(requester, out var entry))
             {
-                _kept[requester] = kept = new CacheEntry(create(requester));
+                entry = new CacheEntry(create(requester));
+                _kept[requester] = entry;
             }
 
-            kept.Uses++;
-            kept.Expiry?.Dispose();
-            kept.Expiry = null;
-            return new Share(this, requester, kept);
+            entry.Uses++;
+            entry.Expiry?.Dispose();
+            entry.Expiry = null;
+            return new Share(this, requester, entry);
         }
     }
 
     /// <summary>Disposes all cached objects, including those in use.</summary>
     public async ValueTask DisposeAsync()
     {
-        List<CacheEntry> all;
+        List<CacheEntry> entries;
         lock (_gate)
         {
             _isDisposed = true;
-            all = [.. _kept.Values];
+            entries = [.. _kept.Values];
             _kept.Clear();
-            all.ForEach(kept => kept.Expiry?.Dispose());
+            entries.ForEach(entry => entry.Expiry?.Dispose());
         }
 
-        foreach (var kept in all)
+        foreach (var entry in entries)
         {
-            await kept.Value.DisposeAsync();
+            await entry.Value.DisposeAsync();
         }
     }
 
-    private void Return(Requester requester, CacheEntry kept)
+    private void Return(Requester requester, CacheEntry entry)
     {
         lock (_gate)
         {
-            if (--kept.Uses == 0 && !_isDisposed)
+            entry.Uses--;
+            if (entry.Uses == 0 && !_isDisposed)
             {
-                kept.Expiry = time.CreateTimer(
-                    _ => Expire(requester, kept), null, _kept.Count > Many ? MaxIdleAmongMany : MaxIdle, Timeout.InfiniteTimeSpan);
+                var maxIdle = _kept.Count > Many ? MaxIdleAmongMany : MaxIdle;
+                entry.Expiry = time.CreateTimer(_ => Expire(requester, entry), null, maxIdle, Timeout.InfiniteTimeSpan);
             }
         }
     }
 
-    private void Expire(Requester requester, CacheEntry kept)
+    private void Expire(Requester requester, CacheEntry entry)
     {
         lock (_gate)
         {
             // The object may have been rented again just as the timer fired.
-            if (kept.Uses > 0 || kept.Expiry is null || _isDisposed)
+            if (entry.Uses > 0 || entry.Expiry is null || _isDisposed)
             {
                 return;
             }
 
-            kept.Expiry.Dispose();
+            entry.Expiry.Dispose();
             _kept.Remove(requester);
         }
 
-        _ = Task.Run(async () => await kept.Value.DisposeAsync());
+        _ = Task.Run(async () => await entry.Value.DisposeAsync());
     }
 
     public sealed class Share : IDisposable
@@ -97,11 +99,11 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         private readonly CacheEntry _kept;
         private bool _isReturned;
 
-        internal Share(PerRequester<T> owner, Requester requester, CacheEntry kept)
+        internal Share(PerRequester<T> owner, Requester requester, CacheEntry entry)
         {
             _owner = owner;
             _requester = requester;
-            _kept = kept;
+            _kept = entry;
         }
 
         public T Value => _kept.Value;

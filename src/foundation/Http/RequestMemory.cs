@@ -31,7 +31,8 @@ public sealed class RequestMemory : IDisposable
         Budget = budget;
         _held = budget.Open(Owner);
         context.Features.Set(this);
-        if (context.Request.ContentLength is not <= FreeBytes && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
+        var isSmallBody = context.Request.ContentLength is <= FreeBytes;
+        if (!isSmallBody && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             context.Request.Body = new ReservingBody(_body, context.Request.ContentLength, this);
         }
@@ -44,9 +45,10 @@ public sealed class RequestMemory : IDisposable
     /// <summary>Reserves the memory for parsing a schema that a client has sent.</summary>
     public static MemoryReservation ReserveForSchema(string text)
     {
-        var held = ServiceMemory.OfProcess.Open("The schema");
-        Grow(held, text.Length > FreeBytes ? (long)text.Length * BytesPerSchemaChar : 0);
-        return held;
+        var reservation = ServiceMemory.OfProcess.Open("The schema");
+        var bytes = text.Length > FreeBytes ? (long)text.Length * BytesPerSchemaChar : 0;
+        Grow(reservation, bytes);
+        return reservation;
     }
 
     public void Reserve(long bytes) => Grow(_held, bytes);
@@ -78,11 +80,11 @@ public sealed class RequestMemory : IDisposable
     internal static RejectedException RejectionOf(MemoryLimitException e) =>
         new(e.IsRetriable ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status413PayloadTooLarge, e.Message, e);
 
-    private static void Grow(MemoryReservation held, long bytes)
+    private static void Grow(MemoryReservation reservation, long bytes)
     {
         try
         {
-            held.Grow(bytes);
+            reservation.Grow(bytes);
         }
         catch (MemoryLimitException e)
         {

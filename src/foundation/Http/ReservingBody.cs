@@ -49,16 +49,18 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
 
     private int Reserve(ReadOnlySpan<byte> piece)
     {
-        var leastBytes = (announcedBytes ?? 0) * RequestMemory.BytesPerByte;
-        if (leastBytes > memory.Budget.MaxBytes)
+        var minRequiredBytes = (announcedBytes ?? 0) * RequestMemory.BytesPerByte;
+        if (minRequiredBytes > memory.Budget.MaxBytes)
         {
-            throw RequestMemory.RejectionOf(new MemoryLimitException(RequestMemory.Owner, leastBytes, memory.Budget.MaxBytes));
+            throw RequestMemory.RejectionOf(new MemoryLimitException(RequestMemory.Owner, minRequiredBytes, memory.Budget.MaxBytes));
         }
 
         _readBytes += piece.Length;
+        long valueCount = piece.Count((byte)',');
+        long containerCount = piece.Count((byte)'{') + piece.Count((byte)'[');
         _unreservedBytes += ((long)piece.Length * RequestMemory.BytesPerByte)
-            + ((long)piece.Count((byte)',') * BytesPerValue)
-            + ((long)(piece.Count((byte)'{') + piece.Count((byte)'[')) * BytesPerContainer);
+            + (valueCount * BytesPerValue)
+            + (containerCount * BytesPerContainer);
         if (_readBytes > RequestMemory.FreeBytes)
         {
             memory.Reserve(_unreservedBytes);

@@ -72,9 +72,15 @@ internal sealed class SiteGuard
         }
     }
 
-    private static bool MatchesHost(string pattern, string host) => pattern.StartsWith('*')
-        ? host.EndsWith(pattern[1..], StringComparison.OrdinalIgnoreCase)
-        : host.Equals(pattern, StringComparison.OrdinalIgnoreCase);
+    private static bool MatchesHost(string pattern, string host)
+    {
+        if (pattern.StartsWith('*'))
+        {
+            return host.EndsWith(pattern[1..], StringComparison.OrdinalIgnoreCase);
+        }
+
+        return host.Equals(pattern, StringComparison.OrdinalIgnoreCase);
+    }
 
     /// <remarks>Browsers send the Origin header when they post or open a WebSocket. A proxy must forward the original Host header.</remarks>
     private static bool HasForeignOrigin(HttpRequest request)

@@ -6,7 +6,7 @@ namespace Milena.Metrics;
 /// Measures durations: their count, their sum, and their distribution over the last minutes. Thread-safe; recording costs two additions, or one
 /// for a duration of zero.
 /// </summary>
-/// <remarks>Durations are counted in steps that grow by a quarter of a doubling, so that a quantile is at most a quarter too high.</remarks>
+/// <remarks>The histogram has four steps per power of two, so a quantile is at most a quarter too high.</remarks>
 public sealed class Durations(TimeProvider time)
 {
     private const int StepsInDoubling = 4;
@@ -49,27 +49,35 @@ public sealed class Durations(TimeProvider time)
                 _atWindow = (steps, ticks);
             }
 
-            return new Reading(
-                steps.Sum(), ticks, [.. steps.Zip(_atWindowBefore.Steps, (now, before) => now - before)], ticks - _atWindowBefore.Ticks);
+            long[] recentCounts = [.. steps.Zip(_atWindowBefore.Steps, (now, before) => now - before)];
+            return new Reading(steps.Sum(), ticks, recentCounts, ticks - _atWindowBefore.Ticks);
         }
     }
 
-    private static int StepOf(TimeSpan took)
+    private static int StepOf(TimeSpan duration)
     {
-        if (took.Ticks <= 0)
+        if (duration.Ticks <= 0)
         {
             return 0;
         }
 
-        var microseconds = (ulong)Math.Max(1, took.Ticks / TimeSpan.TicksPerMicrosecond);
+        var microseconds = (ulong)Math.Max(1, duration.Ticks / TimeSpan.TicksPerMicrosecond);
         var doubling = BitOperations.Log2(microseconds);
-        var within = (int)(microseconds * StepsInDoubling >> doubling) - StepsInDoubling;
-        return Math.Min(1 + (doubling * StepsInDoubling) + within, Steps - 1);
+        var stepInDoubling = (int)(microseconds * StepsInDoubling >> doubling) - StepsInDoubling;
+        return Math.Min(1 + (doubling * StepsInDoubling) + stepInDoubling, Steps - 1);
     }
 
-    private static TimeSpan EndOf(int step) => step == 0
-        ? TimeSpan.Zero
-        : TimeSpan.FromMicroseconds(Math.ScaleB(1 + ((step % StepsInDoubling) / (double)StepsInDoubling), step / StepsInDoubling));
+    private static TimeSpan EndOf(int step)
+    {
+        if (step == 0)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var mantissa = 1 + ((step % StepsInDoubling) / (double)StepsInDoubling);
+        var exponent = step / StepsInDoubling;
+        return TimeSpan.FromMicroseconds(Math.ScaleB(mantissa, exponent));
+    }
 
     /// <summary>Count and sum cover all durations. Mean and quantiles cover the last minutes, and are zero if those have none.</summary>
     public sealed class Reading
@@ -94,12 +102,14 @@ public sealed class Durations(TimeProvider time)
         /// <param name="quantile">Between 0 and 1.</param>
         public TimeSpan Quantile(double quantile)
         {
-            var all = _recent.Sum();
-            var wanted = Math.Min(Math.Max((long)Math.Ceiling(quantile * all), 1), all);
+            var totalCount = _recent.Sum();
+            var rank = Math.Min(Math.Max((long)Math.Ceiling(quantile * totalCount), 1), totalCount);
             var step = 0;
-            for (var passed = _recent[0]; passed < wanted; passed += _recent[step])
+            var cumulativeCount = _recent[0];
+            while (cumulativeCount < rank)
             {
                 step++;
+                cumulativeCount += _recent[step];
             }
 
             return EndOf(step);

@@ -34,10 +34,12 @@ public class MetricsText
     }
 
     /// <summary>Writes the head of a metric.</summary>
-    protected virtual void Begin(string name, string type, string help) =>
-        Write(
-            $"# HELP {name} "
-                + $"{help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal)}\n# TYPE {name} {type}\n");
+    protected virtual void Begin(string name, string type, string help)
+    {
+        var escapedHelp = help.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\n", "\\n", StringComparison.Ordinal);
+        Write($"# HELP {name} {escapedHelp}\n# TYPE {name} {type}\n");
+    }
 
     /// <summary>Writes a value.</summary>
     protected virtual void Add(string name, double value, ReadOnlySpan<(string Name, string Value)> labels)
@@ -53,10 +55,7 @@ public class MetricsText
         }
 
         Write(labels.Length > 0 ? "} " : " ");
-        Write(
-            double.IsPositiveInfinity(value) ? "+Inf"
-                : double.IsNegativeInfinity(value) ? "-Inf"
-                : value.ToString("R", CultureInfo.InvariantCulture));
+        Write(FormatValue(value));
         Write("\n");
     }
 
@@ -69,9 +68,22 @@ public class MetricsText
 
     private void Write(string text) => Encoding.UTF8.GetBytes(text, _bytes);
 
-    private static string Escape(string value) => value.AsSpan().IndexOfAny('\\', '"', '\n') < 0
-        ? value
-        : value.Replace("\\", "\\\\", StringComparison.Ordinal)
+    private static string FormatValue(double value) => value switch
+    {
+        double.PositiveInfinity => "+Inf",
+        double.NegativeInfinity => "-Inf",
+        _ => value.ToString("R", CultureInfo.InvariantCulture),
+    };
+
+    private static string Escape(string value)
+    {
+        if (value.AsSpan().IndexOfAny('\\', '"', '\n') < 0)
+        {
+            return value;
+        }
+
+        return value.Replace("\\", "\\\\", StringComparison.Ordinal)
             .Replace("\"", "\\\"", StringComparison.Ordinal)
             .Replace("\n", "\\n", StringComparison.Ordinal);
+    }
 }

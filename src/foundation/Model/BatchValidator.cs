@@ -17,6 +17,12 @@ public static class BatchValidator
         public int OffsetDeltaOfMaxTimestamp;
         public bool InvalidTimestamp;
         public List<RecordError>? Errors;
+
+        public void AddError(int index, string message)
+        {
+            Errors ??= [];
+            Errors.Add(new RecordError(index, message));
+        }
     }
 
     /// <summary>Checks a batch that a producer has sent, and prepares it for the log.</summary>
@@ -29,16 +35,16 @@ public static class BatchValidator
         var records = batch[RecordBatchHeader.Size..];
         if (header.Codec == CompressionCodec.None)
         {
-            var plain = CheckRecords(records, header, rules, out var walk);
-            return plain.IsValid ? Finish(batch, header, records, rules, walk) : plain;
+            var result = CheckRecords(records, header, rules, out var walk);
+            return result.IsValid ? Finish(batch, header, records, rules, walk) : result;
         }
         var bound = rules.MaxDecompressedBytes > 0 ? rules.MaxDecompressedBytes : Compression.DecompressedBound(records.Length);
-        error = Compression.Decompress(header.Codec, records, bound, out var unpacked, out var reason);
+        error = Compression.Decompress(header.Codec, records, bound, out var decompressed, out var reason);
         if (error != ErrorCode.None) return Reject(error, reason);
-        using (unpacked)
+        using (decompressed)
         {
-            var result = CheckRecords(unpacked!.Span, header, rules, out var walk);
-            return result.IsValid ? Finish(batch, header, unpacked.Span, rules, walk) : result;
+            var result = CheckRecords(decompressed!.Span, header, rules, out var walk);
+            return result.IsValid ? Finish(batch, header, decompressed.Span, rules, walk) : result;
         }
     }
 
@@ -86,11 +92,14 @@ public static class BatchValidator
     {
         if (!Compression.IsKnown(header.Codec)) return $"Unknown compression codec {(int)header.Codec}.";
         if (header.LastOffsetDelta < 0) return $"The batch's last offset delta is {header.LastOffsetDelta}.";
-        if (header.RecordCount < (rules.KeepsOffsets ? 0 : 1)) return $"The batch declares {header.RecordCount} records.";
+        var minRecordCount = rules.KeepsOffsets ? 0 : 1;
+        if (header.RecordCount < minRecordCount) return $"The batch declares {header.RecordCount} records.";
         if (rules.KeepsOffsets && header.IsTransactional) return "A batch that keeps its offsets cannot be part of a transaction.";
-        if (rules.KeepsOffsets ? header.LastOffsetDelta == int.MaxValue : header.RecordCount != header.LastOffsetDelta + 1L)
+        var offsetCount = header.LastOffsetDelta + 1L;
+        var hasValidOffsetCount = rules.KeepsOffsets ? offsetCount <= int.MaxValue : offsetCount == header.RecordCount;
+        if (!hasValidOffsetCount)
         {
-            return $"The batch declares {header.RecordCount} records, but its offsets cover {header.LastOffsetDelta + 1L}.";
+            return $"The batch declares {header.RecordCount} records, but its offsets cover {offsetCount}.";
         }
         if (rules.FromCoordinator) return "";
         if (header.IsControl) return "The batch has the control flag, which only brokers may set.";
@@ -111,8 +120,8 @@ public static class BatchValidator
         var checkTimestamps = rules.TimestampType == TimestampType.CreateTime;
         var claimsAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         // Saturating: the defaults reach to the ends of a long.
-        var earliest = rules.NowMs < long.MinValue + rules.TimestampBeforeMaxMs ? long.MinValue : rules.NowMs - rules.TimestampBeforeMaxMs;
-        var latest = rules.NowMs > long.MaxValue - rules.TimestampAfterMaxMs ? long.MaxValue : rules.NowMs + rules.TimestampAfterMaxMs;
+        var earliest = SubtractSaturating(rules.NowMs, rules.TimestampBeforeMaxMs);
+        var latest = AddSaturating(rules.NowMs, rules.TimestampAfterMaxMs);
         var check = rules.RecordCheck;
         var reader = new RecordReader(records);
         var lastDelta = -1;
@@ -120,11 +129,17 @@ public static class BatchValidator
         {
             if (!reader.TryRead(out var record))
             {
-                return Reject(ErrorCode.InvalidRecord, reader.Failed
-                    ? $"Record {index} of the batch is malformed."
-                    : $"The batch declares {header.RecordCount} records, but holds {index}.");
+                if (reader.Failed)
+                {
+                    return Reject(ErrorCode.InvalidRecord, $"Record {index} of the batch is malformed.");
+                }
+
+                return Reject(ErrorCode.InvalidRecord, $"The batch declares {header.RecordCount} records, but holds {index}.");
             }
-            if (rules.KeepsOffsets ? record.OffsetDelta <= lastDelta || record.OffsetDelta > header.LastOffsetDelta : record.OffsetDelta != index)
+
+            var isInOrder = record.OffsetDelta > lastDelta && record.OffsetDelta <= header.LastOffsetDelta;
+            var hasValidOffset = rules.KeepsOffsets ? isInOrder : record.OffsetDelta == index;
+            if (!hasValidOffset)
             {
                 return Reject(ErrorCode.InvalidRecord, $"Record {index} of the batch has the offset delta {record.OffsetDelta}.");
             }
@@ -137,47 +152,67 @@ public static class BatchValidator
             }
             if (check is not null && check.FindProblem(record) is { } problem)
             {
-                (walk.Errors ??= []).Add(new RecordError(index, problem));
+                walk.AddError(index, problem);
             }
             else if (rules.Compacted && !record.HasKey)
             {
-                (walk.Errors ??= []).Add(new RecordError(index, "The record has no key, which a compacted topic needs."));
+                walk.AddError(index, "The record has no key, which a compacted topic needs.");
             }
             else if (checkTimestamps && timestamp != RecordBatchHeader.None)
             {
                 if (timestamp >= earliest && timestamp <= latest) continue;
                 walk.InvalidTimestamp = true;
-                (walk.Errors ??= []).Add(new RecordError(
-                    index,
-                    timestamp > latest
-                        ? $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampAfterMaxMs} ms ahead of the broker's clock "
-                            + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.after.max.ms."
-                        : $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampBeforeMaxMs} ms behind the broker's clock "
-                            + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.before.max.ms."));
+                walk.AddError(index, DescribeInvalidTimestamp(index, timestamp, isAhead: timestamp > latest, rules));
             }
             else if (claimsAppendTime)
             {
                 walk.InvalidTimestamp = true;
-                (walk.Errors ??= []).Add(new RecordError(index, "The batch is marked LogAppendTime, which only brokers may do. Send CreateTime."));
+                walk.AddError(index, "The batch is marked LogAppendTime, which only brokers may do. Send CreateTime.");
             }
         }
         if (!reader.AtEnd) return Reject(ErrorCode.InvalidRecord, $"Bytes remain after the {header.RecordCount} records of the batch.");
         return walk.Errors is null ? default : Reject(walk);
     }
 
-    private static BatchValidation Finish(
-        Span<byte> batch, in RecordBatchHeader header, ReadOnlySpan<byte> plainRecords, in BatchRules rules, in Walk walk)
+    private static long SubtractSaturating(long value, long amount) =>
+        value < long.MinValue + amount ? long.MinValue : value - amount;
+
+    private static long AddSaturating(long value, long amount) =>
+        value > long.MaxValue - amount ? long.MaxValue : value + amount;
+
+    private static string DescribeInvalidTimestamp(int index, long timestamp, bool isAhead, in BatchRules rules)
     {
-        var appendTime = rules.TimestampType == TimestampType.LogAppendTime;
-        var maxTimestamp = appendTime ? rules.NowMs : header.RecordCount == 0 ? header.MaxTimestamp : walk.MaxTimestamp;
+        if (isAhead)
+        {
+            return $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampAfterMaxMs} ms ahead of the broker's clock "
+                + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.after.max.ms.";
+        }
+
+        return $"Record {index} has the timestamp {timestamp}, more than {rules.TimestampBeforeMaxMs} ms behind the broker's clock "
+            + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.before.max.ms.";
+    }
+
+    private static BatchValidation Finish(
+        Span<byte> batch, in RecordBatchHeader header, ReadOnlySpan<byte> uncompressedRecords, in BatchRules rules, in Walk walk)
+    {
+        var usesAppendTime = rules.TimestampType == TimestampType.LogAppendTime;
+        var maxCreateTime = header.RecordCount == 0 ? header.MaxTimestamp : walk.MaxTimestamp;
+        var maxTimestamp = usesAppendTime ? rules.NowMs : maxCreateTime;
+
         // Never compress a control batch, or one without records: readers do not decompress them.
-        var codec = header.IsControl || header.RecordCount == 0 ? header.Codec : rules.TargetCodec ?? header.Codec;
-        var attributes = (short)((header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.TimestampTypeBit))
-            | (int)codec | (appendTime ? RecordBatchHeader.TimestampTypeBit : 0));
+        var codec = header.Codec;
+        if (!header.IsControl && header.RecordCount != 0 && rules.TargetCodec is { } targetCodec)
+        {
+            codec = targetCodec;
+        }
+
+        var unchangedBits = header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.TimestampTypeBit);
+        var timestampTypeBit = usesAppendTime ? RecordBatchHeader.TimestampTypeBit : 0;
+        var attributes = (short)(unchangedBits | (int)codec | timestampTypeBit);
         PooledBytes? replacement = null;
         if (codec != header.Codec)
         {
-            replacement = Recompress(header, attributes, maxTimestamp, codec, plainRecords, rules);
+            replacement = Recompress(header, attributes, maxTimestamp, codec, uncompressedRecords, rules);
             if (replacement.Length > rules.MaxMessageBytes)
             {
                 var size = replacement.Length;
@@ -193,7 +228,7 @@ public static class BatchValidator
         return new BatchValidation
         {
             MaxTimestamp = maxTimestamp,
-            OffsetDeltaOfMaxTimestamp = appendTime ? header.LastOffsetDelta : walk.OffsetDeltaOfMaxTimestamp,
+            OffsetDeltaOfMaxTimestamp = usesAppendTime ? header.LastOffsetDelta : walk.OffsetDeltaOfMaxTimestamp,
             RecordCount = header.RecordCount,
             Replacement = replacement,
         };
@@ -218,13 +253,26 @@ public static class BatchValidator
 
     private static BatchValidation Reject(ErrorCode error, string message) => new() { Error = error, Message = message };
 
-    private static BatchValidation Reject(in Walk walk) => new()
+    private static BatchValidation Reject(in Walk walk)
     {
-        Error = walk.InvalidTimestamp ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord,
-        Message = walk.InvalidTimestamp
-            ? "The batch is refused because of a record's timestamp."
-            : $"The batch is refused because of {walk.Errors!.Count} error(s) in its records, beginning with: "
-                + string.Join("; ", walk.Errors.Take(MaxRecordErrorsInMessage).Select(each => $"{each.BatchIndex}: {each.Message}")),
-        RecordErrors = walk.Errors,
-    };
+        if (walk.InvalidTimestamp)
+        {
+            return new BatchValidation
+            {
+                Error = ErrorCode.InvalidTimestamp,
+                Message = "The batch is refused because of a record's timestamp.",
+                RecordErrors = walk.Errors,
+            };
+        }
+
+        var errors = walk.Errors!;
+        var firstErrors = errors.Take(MaxRecordErrorsInMessage).Select(error => $"{error.BatchIndex}: {error.Message}");
+        return new BatchValidation
+        {
+            Error = ErrorCode.InvalidRecord,
+            Message = $"The batch is refused because of {errors.Count} error(s) in its records, beginning with: "
+                + string.Join("; ", firstErrors),
+            RecordErrors = errors,
+        };
+    }
 }

@@ -79,7 +79,8 @@ public static class Compression
         CompressionCodec codec, ReadOnlySpan<byte> input, int maxOutputBytes, out PooledBytes? output, out string reason)
     {
         var error = ErrorCode.CorruptMessage;
-        var buffer = new PooledBytes((int)Math.Min(maxOutputBytes, Math.Max(4096L, (long)input.Length * 3)));
+        var estimatedBytes = Math.Max(4096L, (long)input.Length * 3);
+        var buffer = new PooledBytes((int)Math.Min(maxOutputBytes, estimatedBytes));
         try
         {
             reason = codec switch
@@ -97,12 +98,18 @@ public static class Compression
             error = ErrorCode.MessageTooLarge;
             reason = tooLarge.Message;
         }
-        catch (Exception bad) when (IsCausedByPayload(bad))
+        catch (Exception e) when (IsCausedByPayload(e))
         {
-            reason = $"Undecodable {codec} payload: {bad.Message}";
+            reason = $"Undecodable {codec} payload: {e.Message}";
         }
-        output = reason.Length == 0 ? buffer : null;
-        if (output is not null) return ErrorCode.None;
+
+        if (reason.Length == 0)
+        {
+            output = buffer;
+            return ErrorCode.None;
+        }
+
+        output = null;
         buffer.Dispose();
         return error;
     }
@@ -173,19 +180,20 @@ public static class Compression
 
     private static void Gzip(int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
-        using var packed = new MemoryStream(input.Length / 2);
-        using (var gzip = new GZipStream(packed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
+        using var compressed = new MemoryStream(input.Length / 2);
+        using (var gzip = new GZipStream(compressed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
         {
             gzip.Write(input);
         }
-        output.Append(packed.GetBuffer().AsSpan(0, (int)packed.Length));
+        output.Append(compressed.GetBuffer().AsSpan(0, (int)compressed.Length));
     }
 
     // In one go, with the output as the window: a streaming decoder would allocate the window that a hostile frame header asks for.
     // Frames written as a stream do not say their content's size, so a too small output is retried larger.
     private static string Unzstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        var decompressor = _zstdDecompressor ??= new Decompressor();
+        _zstdDecompressor ??= new Decompressor();
+        var decompressor = _zstdDecompressor;
         var capacity = Math.Min(output.Capacity, maxOutputBytes);
         while (true)
         {

@@ -31,7 +31,7 @@ public static class Crc32C
         var words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (var word in words)
         {
-            crc = BitOperations.Crc32C(crc, BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word));
+            crc = BitOperations.Crc32C(crc, Little(word));
         }
         foreach (var value in bytes[(words.Length * sizeof(ulong))..])
         {
