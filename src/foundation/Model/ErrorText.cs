@@ -18,8 +18,13 @@ public static class ErrorText
             return text;
         }
 
-        var kept = MaxLength - Ellipsis.Length;
+        var length = MaxLength - Ellipsis.Length;
         // Do not cut a surrogate pair in half.
-        return string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[kept - 1]) ? kept - 1 : kept), Ellipsis);
+        if (char.IsHighSurrogate(text[length - 1]))
+        {
+            length--;
+        }
+
+        return string.Concat(text.AsSpan(0, length), Ellipsis);
     }
 }

@@ -29,9 +29,23 @@ public static class KeyIndexes
 
     /// <summary>Checks a key or an append against the limits.</summary>
     /// <returns>Null if an append of this size is within the limits, else a sentence that names the limit.</returns>
-    public static string? CheckLimits(int keyBytes, int records = 1, int appendIdBytes = 0) =>
-        keyBytes > MaxKeyBytes ? $"The key has {keyBytes} bytes. The limit in a topic with a key index is {MaxKeyBytes}."
-        : records > MaxRecordsPerAppend ? $"The append has {records} records. The limit is {MaxRecordsPerAppend}."
-        : appendIdBytes > MaxAppendIdBytes ? $"The append id has {appendIdBytes} bytes. The limit is {MaxAppendIdBytes}."
-        : null;
+    public static string? CheckLimits(int keyBytes, int records = 1, int appendIdBytes = 0)
+    {
+        if (keyBytes > MaxKeyBytes)
+        {
+            return $"The key has {keyBytes} bytes. The limit in a topic with a key index is {MaxKeyBytes}.";
+        }
+
+        if (records > MaxRecordsPerAppend)
+        {
+            return $"The append has {records} records. The limit is {MaxRecordsPerAppend}.";
+        }
+
+        if (appendIdBytes > MaxAppendIdBytes)
+        {
+            return $"The append id has {appendIdBytes} bytes. The limit is {MaxAppendIdBytes}.";
+        }
+
+        return null;
+    }
 }

@@ -5,8 +5,24 @@ using K4os.Hash.xxHash;
 namespace Milena.Model;
 
 /// <summary>The LZ4 frame format, decoded straight into the output: blocks are small and the bound is known before each.</summary>
+/// <remarks>
+/// Decompression returns the reason of a failure, or an empty string. A frame's header is:
+/// <code>
+/// Bytes   Field
+/// 4       magic
+/// 1       flags; the descriptor begins here
+/// 1       code of the maximum block size, in bits 4 to 6
+/// 0 or 8  content size
+/// 0 or 4  dictionary id
+/// 1       checksum of the descriptor
+/// </code>
+/// </remarks>
 internal static class Lz4Framing
 {
+    private const int FlagsAt = 4;
+    private const int BlockSizeAt = 5;
+    private const int MinDescriptorBytes = 2;
+    private const int MinHeaderBytes = 7;
     private const uint Magic = 0x184D2204;
     private const byte VersionMask = 0xC0;
     private const byte Version1 = 0x40;
@@ -21,6 +37,8 @@ internal static class Lz4Framing
     private const int DictionaryBytes = 64 * 1024;
     private const string CutOff = "The lz4 frame is cut off.";
 
+    private static ReadOnlySpan<byte> EndMark => [0, 0, 0, 0];
+
     public static string Decompress(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         while (!input.IsEmpty)
@@ -33,12 +51,12 @@ internal static class Lz4Framing
 
     public static void Compress(int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
-        var header = output.Free(7);
+        var header = output.Free(MinHeaderBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(header, Magic);
-        header[4] = Version1 | BlockIndependence;
-        header[5] = BlockSize64Kib;
-        header[6] = HeaderChecksum(header.Slice(4, 2));
-        output.Advance(7);
+        header[FlagsAt] = Version1 | BlockIndependence;
+        header[BlockSizeAt] = BlockSize64Kib;
+        header[FlagsAt + MinDescriptorBytes] = HeaderChecksum(header.Slice(FlagsAt, MinDescriptorBytes));
+        output.Advance(MinHeaderBytes);
         while (!input.IsEmpty)
         {
             var block = input[..Math.Min(BlockBytes, input.Length)];
@@ -57,28 +75,39 @@ internal static class Lz4Framing
             output.Advance(sizeof(uint) + written);
             input = input[block.Length..];
         }
-        output.Append([0, 0, 0, 0]);
+        output.Append(EndMark);
     }
 
     // Level 9 is Kafka's default and stands for the fast coder there; every other level is the high-compression coder's own.
-    private static LZ4Level CoderLevel(int level) =>
-        level == Compression.DefaultLz4Level ? LZ4Level.L00_FAST : (LZ4Level)Math.Clamp(level, (int)LZ4Level.L03_HC, (int)LZ4Level.L12_MAX);
+    private static LZ4Level CoderLevel(int level)
+    {
+        if (level == Compression.DefaultLz4Level)
+        {
+            return LZ4Level.L00_FAST;
+        }
+
+        return (LZ4Level)Math.Clamp(level, (int)LZ4Level.L03_HC, (int)LZ4Level.L12_MAX);
+    }
 
     private static byte HeaderChecksum(ReadOnlySpan<byte> descriptor) => (byte)(XXH32.DigestOf(descriptor) >> 8);
 
     private static string Frame(ref ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.Length < 7) return CutOff;
+        if (input.Length < MinHeaderBytes) return CutOff;
         if (BinaryPrimitives.ReadUInt32LittleEndian(input) != Magic) return "The payload is no lz4 frame.";
-        var flags = input[4];
+        var flags = input[FlagsAt];
         if ((flags & VersionMask) != Version1) return "The lz4 frame has an unknown version.";
-        var sizeCode = (input[5] >> 4) & 7;
+        var sizeCode = (input[BlockSizeAt] >> 4) & 7;
         if (sizeCode < 4) return "The lz4 frame has an invalid block size.";
+
+        // The codes 4 to 7 stand for 64 KiB, 256 KiB, 1 MiB and 4 MiB.
         var maxBlock = 1 << (8 + (2 * sizeCode));
-        var descriptor = 2 + ((flags & ContentSize) != 0 ? 8 : 0) + ((flags & DictionaryId) != 0 ? 4 : 0);
-        if (input.Length < 5 + descriptor) return CutOff;
-        if (input[4 + descriptor] != HeaderChecksum(input.Slice(4, descriptor))) return "The lz4 frame header's checksum is wrong.";
-        input = input[(5 + descriptor)..];
+        var contentSizeBytes = (flags & ContentSize) != 0 ? sizeof(ulong) : 0;
+        var dictionaryIdBytes = (flags & DictionaryId) != 0 ? sizeof(uint) : 0;
+        var checksumAt = FlagsAt + MinDescriptorBytes + contentSizeBytes + dictionaryIdBytes;
+        if (input.Length <= checksumAt) return CutOff;
+        if (input[checksumAt] != HeaderChecksum(input[FlagsAt..checksumAt])) return "The lz4 frame header's checksum is wrong.";
+        input = input[(checksumAt + 1)..];
 
         var frameStart = output.Length;
         while (true)
@@ -101,14 +130,14 @@ internal static class Lz4Framing
         ref ReadOnlySpan<byte> input, uint size, byte flags, int maxBlock, int frameStart, PooledBytes output, int maxOutputBytes)
     {
         var length = (int)(size & ~StoredBlock);
-        var trailer = (flags & BlockChecksum) != 0 ? sizeof(uint) : 0;
-        if (length > maxBlock || length > input.Length - trailer) return "An lz4 block is longer than its frame.";
+        var checksumBytes = (flags & BlockChecksum) != 0 ? sizeof(uint) : 0;
+        if (length > maxBlock || length > input.Length - checksumBytes) return "An lz4 block is longer than its frame.";
         var block = input[..length];
-        if (trailer > 0 && XXH32.DigestOf(block) != BinaryPrimitives.ReadUInt32LittleEndian(input[length..]))
+        if (checksumBytes > 0 && XXH32.DigestOf(block) != BinaryPrimitives.ReadUInt32LittleEndian(input[length..]))
         {
             return "An lz4 block's checksum is wrong.";
         }
-        input = input[(length + trailer)..];
+        input = input[(length + checksumBytes)..];
         var capacity = Math.Min(maxBlock, maxOutputBytes - output.Length);
         if ((size & StoredBlock) != 0)
         {
@@ -117,7 +146,9 @@ internal static class Lz4Framing
             return "";
         }
         var target = output.Free(capacity)[..capacity];
-        var history = (flags & BlockIndependence) != 0 ? default : output.Span[Math.Max(frameStart, output.Length - DictionaryBytes)..];
+        var isIndependent = (flags & BlockIndependence) != 0;
+        var historyStart = Math.Max(frameStart, output.Length - DictionaryBytes);
+        var history = isIndependent ? Span<byte>.Empty : output.Span[historyStart..];
         var written = history.IsEmpty ? LZ4Codec.Decode(block, target) : LZ4Codec.Decode(block, target, history);
         if (written < 0)
         {

@@ -57,7 +57,8 @@ public sealed class PooledBytes : IDisposable
     private void Reserve(int bytes)
     {
         if (_array.Length - Length >= bytes) return;
-        var larger = BytePool.Rent((int)Math.Min(Array.MaxLength, Math.Max((long)_array.Length * 2, (long)Length + bytes)));
+        var newCapacity = Math.Max((long)_array.Length * 2, (long)Length + bytes);
+        var larger = BytePool.Rent((int)Math.Min(Array.MaxLength, newCapacity));
         _array.AsSpan(0, Length).CopyTo(larger);
         BytePool.Return(_array);
         _array = larger;

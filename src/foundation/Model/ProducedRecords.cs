@@ -22,45 +22,54 @@ public static class ProducedRecords
     /// <see cref="ErrorCode.CorruptMessage"/> for a length or magic that no format has.</returns>
     public static ErrorCode FindBatch(ReadOnlySpan<byte> records, out int length, out string message)
     {
-        message = "";
-        var error = NextLength(records, out length);
+        length = 0;
+        var error = NextLength(records, out var firstLength);
         if (error != ErrorCode.None)
         {
             message = "The first batch has an impossible length or magic.";
+            return error;
         }
-        else if (length == 0)
+
+        if (firstLength == 0)
         {
             message = "The request has no record batch for the partition.";
-            error = ErrorCode.InvalidRecord;
+            return ErrorCode.InvalidRecord;
         }
-        else if (records[RecordBatchHeader.MagicAt] != RecordBatchHeader.CurrentMagic)
+
+        if (records[RecordBatchHeader.MagicAt] != RecordBatchHeader.CurrentMagic)
         {
             message = $"The batch has an old format. Use a client that writes magic {RecordBatchHeader.CurrentMagic}.";
-            error = ErrorCode.InvalidRecord;
+            return ErrorCode.InvalidRecord;
         }
-        else if (NextLength(records[length..], out var second) is var rest and not ErrorCode.None)
+
+        error = NextLength(records[firstLength..], out var secondLength);
+        if (error != ErrorCode.None)
         {
             message = "The bytes after the first batch have an impossible length or magic.";
-            error = rest;
+            return error;
         }
-        else if (second > 0)
+
+        if (secondLength > 0)
         {
             message = "The request has several record batches for the partition. Send one at a time.";
-            error = ErrorCode.InvalidRecord;
+            return ErrorCode.InvalidRecord;
         }
-        if (error != ErrorCode.None) length = 0;
-        return error;
+
+        length = firstLength;
+        message = "";
+        return ErrorCode.None;
     }
 
+    /// <param name="length">0 if the bytes hold no complete batch.</param>
     private static ErrorCode NextLength(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;
         if (bytes.Length < RecordBatchHeader.LogOverhead) return ErrorCode.None;
-        var declared = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordBatchHeader.BatchLengthAt..]);
-        if (declared < SmallestMessage) return ErrorCode.CorruptMessage;
+        var declaredLength = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordBatchHeader.BatchLengthAt..]);
+        if (declaredLength < SmallestMessage) return ErrorCode.CorruptMessage;
         if (bytes.Length <= RecordBatchHeader.MagicAt) return ErrorCode.None;
         if (bytes[RecordBatchHeader.MagicAt] > RecordBatchHeader.CurrentMagic) return ErrorCode.CorruptMessage;
-        if ((long)declared + RecordBatchHeader.LogOverhead <= bytes.Length) length = declared + RecordBatchHeader.LogOverhead;
+        if ((long)declaredLength + RecordBatchHeader.LogOverhead <= bytes.Length) length = declaredLength + RecordBatchHeader.LogOverhead;
         return ErrorCode.None;
     }
 }

@@ -105,19 +105,20 @@ public sealed class RecordBatchBuilder : IDisposable
             size += Varint.SizeOfInt32(keyBytes) + keyBytes + SizeOf(header.Value, header.Value is null);
         }
         var destination = _batch.Free(Varint.MaxBytes32 + size);
-        var at = Varint.WriteInt32(destination, size);
-        destination[at++] = 0;
-        at += Varint.WriteInt64(destination[at..], timestampDelta);
-        at += Varint.WriteInt32(destination[at..], _nextDelta++);
-        at += WriteBytes(destination[at..], key, isKeyNull);
-        at += WriteBytes(destination[at..], value, isValueNull);
-        at += Varint.WriteInt32(destination[at..], headers?.Count ?? 0);
+        var position = Varint.WriteInt32(destination, size);
+        destination[position++] = 0; // The record's attributes, which are unused.
+        position += Varint.WriteInt64(destination[position..], timestampDelta);
+        position += Varint.WriteInt32(destination[position..], _nextDelta);
+        _nextDelta++;
+        position += WriteBytes(destination[position..], key, isKeyNull);
+        position += WriteBytes(destination[position..], value, isValueNull);
+        position += Varint.WriteInt32(destination[position..], headers?.Count ?? 0);
         foreach (var header in headers ?? [])
         {
-            at += WriteBytes(destination[at..], Encoding.UTF8.GetBytes(header.Key), isNull: false);
-            at += WriteBytes(destination[at..], header.Value, header.Value is null);
+            position += WriteBytes(destination[position..], Encoding.UTF8.GetBytes(header.Key), isNull: false);
+            position += WriteBytes(destination[position..], header.Value, header.Value is null);
         }
-        _batch.Advance(at);
+        _batch.Advance(position);
         RecordCount++;
         MaxTimestamp = Math.Max(MaxTimestamp, timestampMs);
         return this;
@@ -142,7 +143,8 @@ public sealed class RecordBatchBuilder : IDisposable
         var batch = _batch;
         if (Codec != CompressionCodec.None)
         {
-            batch = _packed ??= new PooledBytes(UncompressedBytes);
+            _packed ??= new PooledBytes(UncompressedBytes);
+            batch = _packed;
             batch.Clear();
             batch.Advance(RecordBatchHeader.Size);
             Compression.Compress(Codec, CompressionLevel ?? Compression.DefaultLevel(Codec), Records, batch);
@@ -173,18 +175,34 @@ public sealed class RecordBatchBuilder : IDisposable
         BaseSequence,
         RecordCount);
 
-    private short Attributes() => (short)((int)Codec
-        | (TimestampType == TimestampType.LogAppendTime ? RecordBatchHeader.TimestampTypeBit : 0)
-        | (IsTransactional ? RecordBatchHeader.TransactionalBit : 0)
-        | (IsControl ? RecordBatchHeader.ControlBit : 0));
+    private short Attributes()
+    {
+        var attributes = (short)Codec;
+        if (TimestampType == TimestampType.LogAppendTime)
+        {
+            attributes |= RecordBatchHeader.TimestampTypeBit;
+        }
+
+        if (IsTransactional)
+        {
+            attributes |= RecordBatchHeader.TransactionalBit;
+        }
+
+        if (IsControl)
+        {
+            attributes |= RecordBatchHeader.ControlBit;
+        }
+
+        return attributes;
+    }
 
     private static int SizeOf(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? 1 : Varint.SizeOfInt32(bytes.Length) + bytes.Length;
 
     private static int WriteBytes(Span<byte> destination, ReadOnlySpan<byte> bytes, bool isNull)
     {
         if (isNull) return Varint.WriteInt32(destination, -1);
-        var at = Varint.WriteInt32(destination, bytes.Length);
-        bytes.CopyTo(destination[at..]);
-        return at + bytes.Length;
+        var prefixBytes = Varint.WriteInt32(destination, bytes.Length);
+        bytes.CopyTo(destination[prefixBytes..]);
+        return prefixBytes + bytes.Length;
     }
 }

@@ -14,9 +14,23 @@ public enum TimestampType
 
 /// <summary>The fixed 61-byte header of a v2 record batch.</summary>
 /// <remarks>
-/// Big-endian, at byte: 0 baseOffset i64, 8 batchLength i32 (counted from byte 12), 12 partitionLeaderEpoch i32, 16 magic i8,
-/// 17 crc u32 (CRC-32C of byte 21 to the end), 21 attributes i16, 23 lastOffsetDelta i32, 27 baseTimestamp and 35 maxTimestamp i64
-/// (UTC milliseconds since 1970), 43 producerId i64, 51 producerEpoch i16, 53 baseSequence i32, 57 recordCount i32. Source: KIP-98.
+/// The layout is that of KIP-98. Numbers are big-endian.
+/// <code>
+/// Byte  Type    Field
+///  0    int64   baseOffset
+///  8    int32   batchLength, counted from byte 12
+/// 12    int32   partitionLeaderEpoch
+/// 16    int8    magic
+/// 17    uint32  crc, the CRC-32C of byte 21 to the end
+/// 21    int16   attributes
+/// 23    int32   lastOffsetDelta
+/// 27    int64   baseTimestamp, in UTC milliseconds since 1970
+/// 35    int64   maxTimestamp, in UTC milliseconds since 1970
+/// 43    int64   producerId
+/// 51    int16   producerEpoch
+/// 53    int32   baseSequence
+/// 57    int32   recordCount
+/// </code>
 /// Base offset and leader epoch lie before the CRC's range, so a broker stamps them without touching it.
 /// </remarks>
 public readonly record struct RecordBatchHeader(
@@ -155,7 +169,8 @@ public readonly record struct RecordBatchHeader(
             BinaryPrimitives.ReadInt32BigEndian(bytes[BaseSequenceAt..]),
             BinaryPrimitives.ReadInt32BigEndian(bytes[RecordCountAt..]));
         // The upper bound keeps SizeInBytes from overflowing.
-        return header.BatchLength is < MinBatchLength or > int.MaxValue - LogOverhead ? ErrorCode.CorruptMessage : ErrorCode.None;
+        var hasValidLength = header.BatchLength is >= MinBatchLength and <= int.MaxValue - LogOverhead;
+        return hasValidLength ? ErrorCode.None : ErrorCode.CorruptMessage;
     }
 
     /// <summary>Writes all 61 bytes, the CRC as it stands in the header.</summary>

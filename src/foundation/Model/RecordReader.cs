@@ -63,23 +63,24 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
     private bool TryReadRecord(out RecordView record)
     {
         record = default;
-        var at = _position;
-        if (!Varint.TryReadInt32(_records, ref at, out var length) || length < 0 || length > _records.Length - at) return false;
-        var body = _records.Slice(at, length);
-        var end = at + length;
-        at = 1;     // attributes: one unused byte
+        var position = _position;
+        if (!Varint.TryReadInt32(_records, ref position, out var length) || length < 0 || length > _records.Length - position) return false;
+        var body = _records.Slice(position, length);
+        var end = position + length;
+        position = 1;     // attributes: one unused byte
         if (body.Length < 1
-            || !Varint.TryReadInt64(body, ref at, out var timestampDelta)
-            || !Varint.TryReadInt32(body, ref at, out var offsetDelta)
-            || !TryReadBytes(body, ref at, out var hasKey, out var key)
-            || !TryReadBytes(body, ref at, out var hasValue, out var value)
-            || !Varint.TryReadInt32(body, ref at, out var headerCount)
+            || !Varint.TryReadInt64(body, ref position, out var timestampDelta)
+            || !Varint.TryReadInt32(body, ref position, out var offsetDelta)
+            || !TryReadBytes(body, ref position, out var hasKey, out var key)
+            || !TryReadBytes(body, ref position, out var hasValue, out var value)
+            || !Varint.TryReadInt32(body, ref position, out var headerCount)
             || headerCount < 0)
         {
             return false;
         }
-        var headers = body[at..];
-        if (headerCount == 0 ? !headers.IsEmpty : !RecordHeaderReader.AreValid(headers, headerCount)) return false;
+        var headers = body[position..];
+        var hasValidHeaders = headerCount == 0 ? headers.IsEmpty : RecordHeaderReader.AreValid(headers, headerCount);
+        if (!hasValidHeaders) return false;
         record = new RecordView
         {
             TimestampDelta = timestampDelta,
@@ -166,6 +167,7 @@ public enum ControlRecordType : short
 /// <summary>A transaction's end marker, the only record of a control batch that a transaction coordinator writes (KIP-98).</summary>
 public readonly record struct EndTransactionMarker(ControlRecordType Type, int CoordinatorEpoch)
 {
+    private const int VersionBytes = 2;
     private const int KeyBytes = 4;
     private const int ValueBytes = 6;
 
@@ -176,9 +178,9 @@ public readonly record struct EndTransactionMarker(ControlRecordType Type, int C
         if (batch.Length < RecordBatchHeader.Size) return false;
         var reader = new RecordReader(batch[RecordBatchHeader.Size..]);
         if (!reader.TryRead(out var record) || record.Key.Length < KeyBytes || record.Value.Length < ValueBytes) return false;
-        var type = (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(record.Key[2..]);
+        var type = (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(record.Key[VersionBytes..]);
         if (type is not (ControlRecordType.Abort or ControlRecordType.Commit)) return false;
-        marker = new EndTransactionMarker(type, BinaryPrimitives.ReadInt32BigEndian(record.Value[2..]));
+        marker = new EndTransactionMarker(type, BinaryPrimitives.ReadInt32BigEndian(record.Value[VersionBytes..]));
         return true;
     }
 
@@ -186,7 +188,7 @@ public readonly record struct EndTransactionMarker(ControlRecordType Type, int C
     public byte[] Key()
     {
         var key = new byte[KeyBytes];
-        BinaryPrimitives.WriteInt16BigEndian(key.AsSpan(2), (short)Type);
+        BinaryPrimitives.WriteInt16BigEndian(key.AsSpan(VersionBytes), (short)Type);
         return key;
     }
 
@@ -194,7 +196,7 @@ public readonly record struct EndTransactionMarker(ControlRecordType Type, int C
     public byte[] Value()
     {
         var value = new byte[ValueBytes];
-        BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(2), CoordinatorEpoch);
+        BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(VersionBytes), CoordinatorEpoch);
         return value;
     }
 }

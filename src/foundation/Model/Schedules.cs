@@ -26,18 +26,31 @@ internal static class Schedules
 
     private const int MaxTimeBytes = 64;
 
+    /// <summary>Java and Go write nanoseconds, of which .NET parses only this many digits.</summary>
+    private const int MaxFractionDigits = 7;
+
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mmzzz"];
 
     public static bool IsTooFar(long dueMs, long nowMs) => dueMs > nowMs + (MaxDelayDays * DayMs);
 
     /// <summary>Rounds up, so that no record is early by a fraction of a millisecond.</summary>
-    public static long ToDueMs(DateTimeOffset time) => time.ToUnixTimeMilliseconds() + (time.UtcTicks % TimeSpan.TicksPerMillisecond == 0 ? 0 : 1);
+    public static long ToDueMs(DateTimeOffset time)
+    {
+        var ms = time.ToUnixTimeMilliseconds();
+        var hasFraction = time.UtcTicks % TimeSpan.TicksPerMillisecond != 0;
+        return hasFraction ? ms + 1 : ms;
+    }
 
     /// <summary>Reads the due time of a record from the first of its headers that sets one.</summary>
     public static bool TryFindDue(IEnumerable<KeyValuePair<string, byte[]?>> headers, DateTimeOffset timestamp, out long dueMs)
     {
         var (name, text) = headers.FirstOrDefault(header => header.Key is AtHeader or AfterHeader);
-        return name == AtHeader ? TryParseAt(text, out dueMs) : TryParseAfter(text, timestamp.ToUnixTimeMilliseconds(), out dueMs);
+        if (name == AtHeader)
+        {
+            return TryParseAt(text, out dueMs);
+        }
+
+        return TryParseAfter(text, timestamp.ToUnixTimeMilliseconds(), out dueMs);
     }
 
     /// <summary>Reads the value of <see cref="AtHeader"/>: milliseconds since 1970, or ISO 8601 with <c>Z</c> or an offset.</summary>
@@ -53,19 +66,14 @@ internal static class Schedules
             return false;
         }
 
-        // Java and Go write nanoseconds, of which .NET parses only seven digits.
-        var written = Encoding.ASCII.GetString(text).Replace("Z", "+00:00", StringComparison.Ordinal);
-        var excess = written.IndexOf('.', StringComparison.Ordinal) + 8;
-        var digits = excess > 7 && excess < written.Length && !written.AsSpan(excess - 7, 7).ContainsAnyExceptInRange('0', '9')
-            ? Math.Max(0, written.AsSpan(excess).IndexOfAnyExceptInRange('0', '9'))
-            : 0;
-        var cut = digits > 0 ? written.Remove(excess, digits) : written;
-        if (!DateTimeOffset.TryParseExact(cut, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        var isoText = Encoding.ASCII.GetString(text).Replace("Z", "+00:00", StringComparison.Ordinal);
+        var truncated = TruncateFraction(isoText, out var isRoundedDown);
+        if (!DateTimeOffset.TryParseExact(truncated, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
         {
             return false;
         }
 
-        dueMs = digits > 0 && written.AsSpan(excess, digits).ContainsAnyExcept('0') ? time.ToUnixTimeMilliseconds() + 1 : ToDueMs(time);
+        dueMs = isRoundedDown ? time.ToUnixTimeMilliseconds() + 1 : ToDueMs(time);
         return true;
     }
 
@@ -91,5 +99,27 @@ internal static class Schedules
         };
         dueMs = long.CreateSaturating(timestampMs + ((Int128)count * unitMs));
         return unitMs > 0;
+    }
+
+    /// <summary>Cuts the fraction of a second to <see cref="MaxFractionDigits"/>.</summary>
+    private static string TruncateFraction(string time, out bool isRoundedDown)
+    {
+        isRoundedDown = false;
+        var dot = time.IndexOf('.', StringComparison.Ordinal);
+        if (dot < 0)
+        {
+            return time;
+        }
+
+        var fractionDigits = time.AsSpan(dot + 1).IndexOfAnyExceptInRange('0', '9');
+        if (fractionDigits <= MaxFractionDigits)
+        {
+            return time;
+        }
+
+        var excessStart = dot + 1 + MaxFractionDigits;
+        var excessDigits = fractionDigits - MaxFractionDigits;
+        isRoundedDown = time.AsSpan(excessStart, excessDigits).ContainsAnyExcept('0');
+        return time.Remove(excessStart, excessDigits);
     }
 }

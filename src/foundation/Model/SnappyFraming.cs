@@ -7,24 +7,28 @@ namespace Milena.Model;
 internal static class SnappyFraming
 {
     private const int HeaderBytes = 16;
+    private const int VersionAt = 8;
+    private const int MinCompatibleVersionAt = 12;
+    private const int XerialVersion = 1;
     private const int BlockBytes = 32 * 1024;
 
     private static ReadOnlySpan<byte> XerialMagic => [0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0x00];
 
+    /// <returns>The reason of a failure, or an empty string.</returns>
     public static string Decompress(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         if (!input.StartsWith(XerialMagic)) return Block(input, output, maxOutputBytes);
         if (input.Length < HeaderBytes) return "The snappy stream header is cut off.";
-        var at = HeaderBytes;
-        while (at < input.Length)
+        var position = HeaderBytes;
+        while (position < input.Length)
         {
-            if (input.Length - at < sizeof(int)) return "A snappy block length is cut off.";
-            var length = BinaryPrimitives.ReadInt32BigEndian(input[at..]);
-            at += sizeof(int);
-            if (length < 0 || length > input.Length - at) return "A snappy block is longer than its stream.";
-            var reason = Block(input.Slice(at, length), output, maxOutputBytes);
+            if (input.Length - position < sizeof(int)) return "A snappy block length is cut off.";
+            var length = BinaryPrimitives.ReadInt32BigEndian(input[position..]);
+            position += sizeof(int);
+            if (length < 0 || length > input.Length - position) return "A snappy block is longer than its stream.";
+            var reason = Block(input.Slice(position, length), output, maxOutputBytes);
             if (reason.Length > 0) return reason;
-            at += length;
+            position += length;
         }
         return "";
     }
@@ -33,8 +37,8 @@ internal static class SnappyFraming
     {
         var header = output.Free(HeaderBytes);
         XerialMagic.CopyTo(header);
-        BinaryPrimitives.WriteInt32BigEndian(header[8..], 1);
-        BinaryPrimitives.WriteInt32BigEndian(header[12..], 1);
+        BinaryPrimitives.WriteInt32BigEndian(header[VersionAt..], XerialVersion);
+        BinaryPrimitives.WriteInt32BigEndian(header[MinCompatibleVersionAt..], XerialVersion);
         output.Advance(HeaderBytes);
         while (!input.IsEmpty)
         {

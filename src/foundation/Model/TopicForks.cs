@@ -4,12 +4,12 @@ using System.Globalization;
 
 namespace Milena.Model;
 
-/// <summary>A forced switch of a topic: from its start offsets on, the lost cluster may have had other records at the same offsets.</summary>
-/// <param name="Id">The time of the switch in seconds since 1970, so that clusters which do not know of each other choose different ids.</param>
+/// <summary>A forced cutover of a topic: from its start offsets on, the lost cluster may have had other records at the same offsets.</summary>
+/// <param name="Id">The time of the cutover in seconds since 1970, so that clusters which do not know of each other choose different ids.</param>
 /// <param name="StartOffsets">By partition.</param>
 internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
 {
-    /// <returns>0 for a partition that is not listed, such as one that was added after the switch.</returns>
+    /// <returns>0 for a partition that is not listed, such as one that was added after the cutover.</returns>
     public long StartOf(int partition) => StartOffsets.ElementAtOrDefault(partition);
 }
 
@@ -25,6 +25,7 @@ internal sealed class TopicForks
     public const int MaxLength = 32_000;
 
     private const int MaxForks = 100;
+    private const long InvalidNumber = -1;
 
     /// <summary>An id with its colon and semicolon.</summary>
     private const int IdLength = 12;
@@ -50,7 +51,7 @@ internal sealed class TopicForks
     public static bool TryParse(string text, [NotNullWhen(true)] out TopicForks? forks)
     {
         forks = null;
-        var all = new List<TopicFork>();
+        var parsedForks = new List<TopicFork>();
         foreach (var entry in text.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             if (entry.Split(':') is not [var id, var offsets])
@@ -58,23 +59,31 @@ internal sealed class TopicForks
                 return false;
             }
 
-            var fork = new TopicFork(NumberOf(id), offsets.Length == 0 ? [] : [.. offsets.Split(',').Select(NumberOf)]);
-            if (fork.Id is < MinId or > MaxId || fork.Id <= all.LastOrDefault()?.Id || fork.StartOffsets.Contains(-1))
+            var offsetTexts = offsets.Length == 0 ? [] : offsets.Split(',');
+            var fork = new TopicFork(NumberOf(id), [.. offsetTexts.Select(NumberOf)]);
+            var isInOrder = parsedForks.Count == 0 || fork.Id > parsedForks[^1].Id;
+            if (fork.Id is < MinId or > MaxId || !isInOrder || fork.StartOffsets.Contains(InvalidNumber))
             {
                 return false;
             }
 
-            all.Add(fork);
+            parsedForks.Add(fork);
         }
 
-        forks = text.Length <= MaxLength ? new TopicForks([.. all]) : null;
-        return forks is not null;
+        if (text.Length > MaxLength)
+        {
+            return false;
+        }
+
+        forks = new TopicForks([.. parsedForks]);
+        return true;
     }
 
     /// <summary>Adds a fork after all others, whatever the clocks of the clusters say.</summary>
     public TopicForks Add(DateTimeOffset time, IEnumerable<long> startOffsets)
     {
-        var id = Math.Clamp(Math.Max(time.ToUnixTimeSeconds(), All.IsEmpty ? 0 : All[^1].Id + 1), MinId, MaxId);
+        var nextFreeId = All.IsEmpty ? 0 : All[^1].Id + 1;
+        var id = Math.Clamp(Math.Max(time.ToUnixTimeSeconds(), nextFreeId), MinId, MaxId);
         return Fit([.. All.Where(fork => fork.Id < id), new TopicFork(id, [.. startOffsets])]);
     }
 
@@ -87,12 +96,12 @@ internal sealed class TopicForks
     /// <summary>Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips one.</summary>
     private static TopicForks Fit(List<TopicFork> forks)
     {
-        var kept = forks.TakeLast(MaxForks).ToArray();
-        var capacity = MaxLength - (kept.Length * IdLength);
-        for (var index = kept.Length - 1; index >= 0; index--)
+        var newestForks = forks.TakeLast(MaxForks).ToArray();
+        var capacity = MaxLength - (newestForks.Length * IdLength);
+        for (var index = newestForks.Length - 1; index >= 0; index--)
         {
             var offsets = new List<long>();
-            foreach (var offset in kept[index].StartOffsets)
+            foreach (var offset in newestForks[index].StartOffsets)
             {
                 capacity -= TextOf(offset).Length + 1;
                 if (capacity >= 0)
@@ -101,13 +110,14 @@ internal sealed class TopicForks
                 }
             }
 
-            kept[index] = kept[index] with { StartOffsets = [.. offsets] };
+            newestForks[index] = newestForks[index] with { StartOffsets = [.. offsets] };
         }
 
-        return new TopicForks([.. kept]);
+        return new TopicForks([.. newestForks]);
     }
 
-    private static long NumberOf(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
+    private static long NumberOf(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : InvalidNumber;
 
     private static string TextOf(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

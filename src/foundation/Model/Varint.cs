@@ -24,15 +24,16 @@ public static class Varint
     public static bool TryReadUnsigned64(ReadOnlySpan<byte> bytes, scoped ref int position, out ulong value)
     {
         value = 0;
-        var at = position;
+        var index = position;
         for (var shift = 0; shift < 70; shift += 7)
         {
-            if ((uint)at >= (uint)bytes.Length) return false;
-            var current = bytes[at++];
+            if ((uint)index >= (uint)bytes.Length) return false;
+            var current = bytes[index++];
+            // The tenth byte may hold only the 64th bit.
             if (shift == 63 && current > 1) return false;
             value |= (ulong)(current & 0x7F) << shift;
             if (current >= 0x80) continue;
-            position = at;
+            position = index;
             return true;
         }
         return false;
@@ -62,14 +63,14 @@ public static class Varint
     /// <returns>Bytes written; <paramref name="destination"/> needs at most <see cref="MaxBytes64"/>.</returns>
     public static int WriteUnsigned64(Span<byte> destination, ulong value)
     {
-        var at = 0;
+        var length = 0;
         while (value >= 0x80)
         {
-            destination[at++] = (byte)(value | 0x80);
+            destination[length++] = (byte)(value | 0x80);
             value >>= 7;
         }
-        destination[at++] = (byte)value;
-        return at;
+        destination[length++] = (byte)value;
+        return length;
     }
 
     /// <summary>Writes the number in zigzag form, and returns the count of its bytes. The destination must have space for them.</summary>
@@ -85,7 +86,11 @@ public static class Varint
     public static int SizeOfInt64(long value) => SizeOfUnsigned64(ZigZag(value));
 
     /// <summary>The count of bytes that an unsigned number takes.</summary>
-    public static int SizeOfUnsigned64(ulong value) => (Math.Max(1, 64 - System.Numerics.BitOperations.LeadingZeroCount(value)) + 6) / 7;
+    public static int SizeOfUnsigned64(ulong value)
+    {
+        var significantBits = Math.Max(1, 64 - System.Numerics.BitOperations.LeadingZeroCount(value));
+        return (significantBits + 6) / 7;
+    }
 
     private static uint ZigZag(int value) => (uint)((value << 1) ^ (value >> 31));
 
@@ -94,15 +99,16 @@ public static class Varint
     private static bool TryReadLongUnsigned32(ReadOnlySpan<byte> bytes, scoped ref int position, out uint value)
     {
         value = 0;
-        var at = position;
+        var index = position;
         for (var shift = 0; shift < 35; shift += 7)
         {
-            if ((uint)at >= (uint)bytes.Length) return false;
-            var current = bytes[at++];
+            if ((uint)index >= (uint)bytes.Length) return false;
+            var current = bytes[index++];
+            // The fifth byte may hold only the top four bits.
             if (shift == 28 && current > 0x0F) return false;
             value |= (uint)(current & 0x7F) << shift;
             if (current >= 0x80) continue;
-            position = at;
+            position = index;
             return true;
         }
         return false;

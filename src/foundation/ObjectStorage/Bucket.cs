@@ -117,7 +117,8 @@ public abstract class Bucket : IDisposable
     /// </remarks>
     public async Task<bool> TryReplaceAsync(string name, byte[] bytes, ObjectText? before, CancellationToken cancellation)
     {
-        if ((await FindAsync(name, cancellation).ConfigureAwait(false))?.Tag != before?.Tag)
+        var current = await FindAsync(name, cancellation).ConfigureAwait(false);
+        if (current?.Tag != before?.Tag)
         {
             return false;
         }
@@ -134,7 +135,8 @@ public abstract class Bucket : IDisposable
             when (e is FileNotFoundException or StoreException { Status: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
         {
             // The conflict may be with this very write: if its response was lost, the retry finds the object already changed.
-            return (await FindAsync(name, cancellation).ConfigureAwait(false))?.Bytes.AsSpan().SequenceEqual(bytes) is true;
+            current = await FindAsync(name, cancellation).ConfigureAwait(false);
+            return current is not null && current.Bytes.AsSpan().SequenceEqual(bytes);
         }
 
         return true;
@@ -163,17 +165,18 @@ public abstract class Bucket : IDisposable
     /// <param name="answered">Called after each page of the list.</param>
     public async Task<IReadOnlyList<ListedObject>> ListAsync(string prefix, Action answered, CancellationToken cancellation)
     {
-        var found = new List<ListedObject>();
+        var objects = new List<ListedObject>();
         string? token = null;
         do
         {
-            (var page, token) = await ListPageAsync(KeyOf(prefix), token, _settings.PageSize, cancellation).ConfigureAwait(false);
-            found.AddRange(page.Select(listedObject => listedObject with { Name = listedObject.Name[_settings.Prefix.Length..] }));
+            var (page, nextToken) = await ListPageAsync(KeyOf(prefix), token, _settings.PageSize, cancellation).ConfigureAwait(false);
+            token = nextToken;
+            objects.AddRange(page.Select(listedObject => listedObject with { Name = listedObject.Name[_settings.Prefix.Length..] }));
             answered();
         }
         while (!string.IsNullOrEmpty(token));
 
-        return found;
+        return objects;
     }
 
     /// <summary>Deletes an object. A missing object is not an error.</summary>
@@ -202,7 +205,7 @@ public abstract class Bucket : IDisposable
 
     private protected string KeyOf(string name) => _settings.Prefix + name;
 
-    /// <summary>The size next to the wanted one that the store takes for a part.</summary>
+    /// <summary>Rounds a part size to one that the store accepts.</summary>
     private protected virtual int FitPart(int bytes) => bytes;
 
     /// <summary>Completes when the headers have come.</summary>
@@ -218,10 +221,11 @@ public abstract class Bucket : IDisposable
     private protected abstract void Close();
 
     /// <summary>What an error in the middle of a response means; null if it does not come from the store.</summary>
-    private protected virtual IOException? Explain(Exception error) =>
-        error is IOException or HttpRequestException or TimeoutException or OperationCanceledException
-            ? StoreException.Unreachable(Where, error)
-            : null;
+    private protected virtual IOException? Explain(Exception error)
+    {
+        var isNetworkError = error is IOException or HttpRequestException or TimeoutException or OperationCanceledException;
+        return isNetworkError ? StoreException.Unreachable(Where, error) : null;
+    }
 
     /// <summary>Has a timeout apart from that of the headers, so that a silent store is noticed soon and a large object still has time.</summary>
     private Task<T> ReadBodyAsync<T>(Download response, Func<CancellationToken, Task<T>> read, CancellationToken cancellation) =>

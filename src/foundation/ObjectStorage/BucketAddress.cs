@@ -24,10 +24,14 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
         }
 
         var prefix = parts.Length > 3 ? parts[3].Trim('/') : "";
-        // Azure's tools take a signature behind a request mark. It must not become a part of names and messages.
-        return parts[0] == $"{Azure}:" && prefix.Contains('?', StringComparison.Ordinal)
-            ? null
-            : new BucketAddress(parts[0][..^1], bucket, prefix.Length > 0 ? $"{prefix}/" : "");
+        // Azure's tools take a signature after a question mark. It must not become a part of names and messages.
+        var scheme = parts[0][..^1];
+        if (scheme == Azure && prefix.Contains('?', StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        return new BucketAddress(scheme, bucket, prefix.Length > 0 ? $"{prefix}/" : "");
     }
 
     /// <summary>Whether the text may hold credentials, where other tools accept them. Messages must not show it then.</summary>

@@ -19,20 +19,24 @@ internal static class Deadline
         Func<Exception, IOException?> explain,
         CancellationToken cancellation)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var timeout = least + TimeSpan.FromSeconds(bytes / MinBytesPerSecond) ?? Timeout.InfiniteTimeSpan;
-        stop.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var transferTime = TimeSpan.FromSeconds(bytes / MinBytesPerSecond);
+        var timeout = least is { } baseTimeout ? baseTimeout + transferTime : Timeout.InfiniteTimeSpan;
+        deadline.CancelAfter(timeout);
         try
         {
-            return await work(stop.Token).ConfigureAwait(false);
+            return await work(deadline.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (stop.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (deadline.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             throw new StoreException($"{where} has not responded within {timeout.TotalSeconds:0} seconds.", isTemporary: true, e);
         }
-        catch (Exception e) when (!(e is OperationCanceledException && cancellation.IsCancellationRequested) && explain(e) is { } reason)
+        catch (Exception e) when (!IsCanceledByCaller(e, cancellation) && explain(e) is { } reason)
         {
             throw reason;
         }
     }
+
+    private static bool IsCanceledByCaller(Exception error, CancellationToken cancellation) =>
+        error is OperationCanceledException && cancellation.IsCancellationRequested;
 }

@@ -62,7 +62,12 @@ public sealed class ObjectUpload : Stream
         if (_buffer.Length - _length < buffer.Length)
         {
             var size = Math.Min(Array.MaxLength, Math.Max(_length + (long)buffer.Length, _buffer.Length * 2L));
-            var larger = ArrayPool<byte>.Shared.Rent(size > SmallBytes ? (int)Math.Max(size, MinPartBytes) : (int)size);
+            if (size > SmallBytes)
+            {
+                size = Math.Max(size, MinPartBytes);
+            }
+
+            var larger = ArrayPool<byte>.Shared.Rent((int)size);
             _buffer.AsSpan(0, _length).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;
@@ -79,7 +84,7 @@ public sealed class ObjectUpload : Stream
         while (!buffer.IsEmpty)
         {
             // More bytes follow, so no full part has to wait as the last one.
-            await SendFullPartsAsync(kept: 0, cancellationToken).ConfigureAwait(false);
+            await SendFullPartsAsync(minBytesToKeep: 0, cancellationToken).ConfigureAwait(false);
             var count = Math.Min(buffer.Length, _partBytes - _length);
             Write(buffer.Span[..count]);
             buffer = buffer[count..];
@@ -90,14 +95,20 @@ public sealed class ObjectUpload : Stream
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>Sends the parts that are full. The last one waits for <see cref="CompleteAsync"/>.</summary>
-    public ValueTask SendPartsAsync(CancellationToken cancellation) => SendFullPartsAsync(kept: 1, cancellation);
+    public ValueTask SendPartsAsync(CancellationToken cancellation) => SendFullPartsAsync(minBytesToKeep: 1, cancellation);
 
     /// <summary>Completes when the object is durable. It replaces any object of the same name.</summary>
     public async Task CompleteAsync(CancellationToken cancellation)
     {
         await SendPartsAsync(cancellation).ConfigureAwait(false);
         var last = new ArraySegment<byte>(_buffer, 0, _length);
-        await (_parts?.CompleteAsync(last, cancellation) ?? _bucket.PutWholeAsync(_key, last, null, cancellation)).ConfigureAwait(false);
+        if (_parts is null)
+        {
+            await _bucket.PutWholeAsync(_key, last, condition: null, cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        await _parts.CompleteAsync(last, cancellation).ConfigureAwait(false);
         _parts = null;
     }
 
@@ -135,20 +146,20 @@ public sealed class ObjectUpload : Stream
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    /// <param name="kept">The fewest bytes that stay in the buffer.</param>
-    private async ValueTask SendFullPartsAsync(int kept, CancellationToken cancellation)
+    /// <param name="minBytesToKeep">The fewest bytes that stay in the buffer.</param>
+    private async ValueTask SendFullPartsAsync(int minBytesToKeep, CancellationToken cancellation)
     {
-        var at = 0;
-        for (; _length - at - kept >= _partBytes; at += _partBytes)
+        var offset = 0;
+        for (; _length - offset - minBytesToKeep >= _partBytes; offset += _partBytes)
         {
-            await SendPartAsync(new ArraySegment<byte>(_buffer, at, _partBytes), cancellation).ConfigureAwait(false);
+            await SendPartAsync(new ArraySegment<byte>(_buffer, offset, _partBytes), cancellation).ConfigureAwait(false);
         }
 
-        if (at > 0)
+        if (offset > 0)
         {
-            _buffer.AsSpan(at, _length - at).CopyTo(_buffer);
-            _length = _length - at;
-            _sent = _sent + at;
+            _buffer.AsSpan(offset, _length - offset).CopyTo(_buffer);
+            _length -= offset;
+            _sent += offset;
         }
     }
 

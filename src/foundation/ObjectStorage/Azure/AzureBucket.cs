@@ -55,9 +55,12 @@ public sealed class AzureBucket : Bucket
     {
         var options = new BlobUploadOptions
         {
-            Conditions = condition is null ? null
-                : condition.Tag is null ? new BlobRequestConditions { IfNoneMatch = ETag.All }
-                : new BlobRequestConditions { IfMatch = new ETag(condition.Tag) },
+            Conditions = condition switch
+            {
+                null => null,
+                { Tag: null } => new BlobRequestConditions { IfNoneMatch = ETag.All },
+                _ => new BlobRequestConditions { IfMatch = new ETag(condition.Tag) },
+            },
         };
         return RequestAsync(stop => _container.GetBlockBlobClient(key).UploadAsync(StreamOf(bytes), options, stop), bytes.Count, cancellation);
     }
@@ -67,9 +70,15 @@ public sealed class AzureBucket : Bucket
 
     private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
     {
-        var options = new BlobDownloadOptions { Range = range is var (first, last) ? new HttpRange(first, last - first + 1) : default };
-        var result = (await RequestAsync(stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), 0, cancellation)
-            .ConfigureAwait(false)).Value;
+        var options = new BlobDownloadOptions();
+        if (range is { } bounds)
+        {
+            options.Range = new HttpRange(bounds.First, bounds.Last - bounds.First + 1);
+        }
+
+        var response = await RequestAsync(stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), 0, cancellation)
+            .ConfigureAwait(false);
+        var result = response.Value;
         return new Download(result.Content, result.Details.ContentLength, result.Details.ETag.ToString("H"), result);
     }
 
@@ -77,14 +86,9 @@ public sealed class AzureBucket : Bucket
         string prefix, string? token, int max, CancellationToken cancellation) => RequestAsync(
         async stop =>
         {
-            var page = await _container.GetBlobsAsync(new GetBlobsOptions { Prefix = prefix }, stop).AsPages(token, max).FirstAsync(stop)
-                .ConfigureAwait(false);
-            return (
-                page.Values.Select(item => new ListedObject(item.Name, item.Properties.ContentLength ?? 0)
-                {
-                    Written = item.Properties.LastModified ?? DateTimeOffset.UnixEpoch
-                }),
-                page.ContinuationToken);
+            var blobs = _container.GetBlobsAsync(new GetBlobsOptions { Prefix = prefix }, stop);
+            var page = await blobs.AsPages(token, max).FirstAsync(stop).ConfigureAwait(false);
+            return (page.Values.Select(ToListedObject), page.ContinuationToken);
         },
         0,
         cancellation);
@@ -99,18 +103,30 @@ public sealed class AzureBucket : Bucket
         // The library gives the errors of all tries. The last one counts.
         AggregateException all => Explain(all.InnerExceptions[^1]),
         RequestFailedException { ErrorCode: "BlobNotFound" } => new FileNotFoundException($"An object is missing in {Where}.", error),
-        RequestFailedException { Status: not 0 } response when Classify(response) is var (isTemporary, advice) => new StoreException(
-            $"{Where} responds with {response.Status} {response.ErrorCode}: {FirstLineOf(response).TrimEnd('.')}.{advice}", isTemporary, error)
-        {
-            Status = (HttpStatusCode)response.Status,
-            IsBucketMissing = response.ErrorCode == "ContainerNotFound",
-        },
+        RequestFailedException { Status: not 0 } response => CreateRejection(response),
         RequestFailedException => StoreException.Unreachable(Where, error.InnerException ?? error),
         AuthenticationFailedException => new StoreException(
             $"{Where} needs credentials, and none are found: {_names.Credentials}. ({FirstLineOf(error)})",
             isTemporary: error is not CredentialUnavailableException,
             error),
         _ => base.Explain(error),
+    };
+
+    private StoreException CreateRejection(RequestFailedException response)
+    {
+        var (isTemporary, advice) = Classify(response);
+        var reason = FirstLineOf(response).TrimEnd('.');
+        var message = $"{Where} responds with {response.Status} {response.ErrorCode}: {reason}.{advice}";
+        return new StoreException(message, isTemporary, response)
+        {
+            Status = (HttpStatusCode)response.Status,
+            IsBucketMissing = response.ErrorCode == "ContainerNotFound",
+        };
+    }
+
+    private static ListedObject ToListedObject(BlobItem item) => new(item.Name, item.Properties.ContentLength ?? 0)
+    {
+        Written = item.Properties.LastModified ?? DateTimeOffset.UnixEpoch,
     };
 
     private static string FirstLineOf(Exception error) => error.Message.Split('\n', 2)[0].Trim();
@@ -128,10 +144,19 @@ public sealed class AzureBucket : Bucket
             return new BlobContainerClient(text, _settings.Bucket, options);
         }
 
-        var url = new Uri($"{_settings.Url?.TrimEnd('/') ?? $"https://{_settings.Account}.blob.core.windows.net"}/{_settings.Bucket}");
-        return _settings.Key is { } key ? new BlobContainerClient(url, new StorageSharedKeyCredential(_settings.Account, key), options)
-            : _settings.SasToken is { } token ? new BlobContainerClient(url, new AzureSasCredential(token), options)
-            : new BlobContainerClient(url, new DefaultAzureCredential(), options);
+        var accountUrl = _settings.Url?.TrimEnd('/') ?? $"https://{_settings.Account}.blob.core.windows.net";
+        var url = new Uri($"{accountUrl}/{_settings.Bucket}");
+        if (_settings.Key is { } key)
+        {
+            return new BlobContainerClient(url, new StorageSharedKeyCredential(_settings.Account, key), options);
+        }
+
+        if (_settings.SasToken is { } token)
+        {
+            return new BlobContainerClient(url, new AzureSasCredential(token), options);
+        }
+
+        return new BlobContainerClient(url, new DefaultAzureCredential(), options);
     }
 
     private Task<T> RequestAsync<T>(Func<CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation) =>

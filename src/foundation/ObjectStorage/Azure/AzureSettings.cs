@@ -17,16 +17,42 @@ public sealed record AzureSettings : BucketSettings
     public string? ConnectionString { get; init; }
 
     /// <summary>Says in a sentence, without secrets, why no request can be made; null if one can.</summary>
-    public string? FindProblem(AzureSettingNames names) =>
-        !IsContainerName(Bucket) ? $"'{Bucket}' is no name of a container: it has 3 to 63 small letters, digits and hyphens. Change {names.Bucket}."
-        : ConnectionString is not null ? null
-        : Account is null ? $"The storage account is not known: set {names.Account}."
+    public string? FindProblem(AzureSettingNames names)
+    {
+        if (!IsContainerName(Bucket))
+        {
+            return $"'{Bucket}' is no name of a container: it has 3 to 63 small letters, digits and hyphens. Change {names.Bucket}.";
+        }
+
+        if (ConnectionString is not null)
+        {
+            return null;
+        }
+
+        if (Account is null)
+        {
+            return $"The storage account is not known: set {names.Account}.";
+        }
+
         // The name becomes a part of a host name.
-        : Account.Length is < 3 or > 24 || !Account.All(IsLowerOrDigit) ? $"{names.Account} must have 3 to 24 small letters and digits."
-        : Key is not null && !System.Buffers.Text.Base64.IsValid(Key) ? $"{names.Key} is not the key of an account, which is in Base64."
-        // The token of the machine's identity must reach Azure alone.
-        : Url is not null && Key is null && SasToken is null ? $"A server with a URL of its own needs credentials: {names.Credentials}."
-        : null;
+        if (Account.Length is < 3 or > 24 || !Account.All(IsLowerOrDigit))
+        {
+            return $"{names.Account} must have 3 to 24 small letters and digits.";
+        }
+
+        if (Key is not null && !System.Buffers.Text.Base64.IsValid(Key))
+        {
+            return $"{names.Key} is not the key of an account, which is in Base64.";
+        }
+
+        // The token of the machine's identity must be sent only to Azure.
+        if (Url is not null && Key is null && SasToken is null)
+        {
+            return $"A server with a URL of its own needs credentials: {names.Credentials}.";
+        }
+
+        return null;
+    }
 
     private static bool IsContainerName(string name) => name.Length is >= 3 and <= 63 && name.All(letter => IsLowerOrDigit(letter) || letter == '-');
 

@@ -29,22 +29,27 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     internal override async Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
     {
-        // Generation 0 stands for no object.
-        var url = $"{Uploads}?uploadType=multipart{(condition is null ? "" : $"&ifGenerationMatch={Uri.EscapeDataString(condition.Tag ?? "0")}")}";
-        var about = new JsonObject { ["name"] = key, ["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes)) };
+        var url = $"{Uploads}?uploadType=multipart";
+        if (condition is not null)
+        {
+            // Generation 0 stands for no object.
+            url += $"&ifGenerationMatch={Uri.EscapeDataString(condition.Tag ?? "0")}";
+        }
+
+        var metadata = new JsonObject { ["name"] = key, ["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes)) };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, url) { Content = new MultipartContent("related") { ContentOf(about), ContentOf(bytes) } },
+            () => new HttpRequestMessage(HttpMethod.Post, url) { Content = new MultipartContent("related") { ContentOf(metadata), ContentOf(bytes) } },
             bytes.Count,
             cancellation).ConfigureAwait(false);
     }
 
     internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
     {
-        var about = new JsonObject { ["name"] = key, ["contentType"] = BytesType };
+        var metadata = new JsonObject { ["name"] = key, ["contentType"] = BytesType };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, $"{Uploads}?uploadType=resumable") { Content = ContentOf(about) }, 0, cancellation)
+            () => new HttpRequestMessage(HttpMethod.Post, $"{Uploads}?uploadType=resumable") { Content = ContentOf(metadata) }, 0, cancellation)
             .ConfigureAwait(false);
-        // Only the query names the upload. The token goes to no other server than the one that is set.
+        // Use only the query, which identifies the upload, so that the token is sent only to the configured server.
         if (response.Headers.Location is not { IsAbsoluteUri: true } session)
         {
             throw Strange("names no address for an upload");
@@ -60,7 +65,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Get, $"{Objects}/{Uri.EscapeDataString(key)}?alt=media")
             {
-                Headers = { Range = range is var (first, last) ? new RangeHeaderValue(first, last) : null }
+                Headers = { Range = range is { } bounds ? new RangeHeaderValue(bounds.First, bounds.Last) : null }
             },
             HttpCompletionOption.ResponseHeadersRead,
             0,
@@ -80,14 +85,20 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private protected override async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
         string prefix, string? token, int max, CancellationToken cancellation)
     {
-        var url = $"{Objects}?prefix={Uri.EscapeDataString(prefix)}&maxResults={max}&fields=nextPageToken,items(name,size,timeCreated)"
-            + (token is null ? "" : $"&pageToken={Uri.EscapeDataString(token)}");
+        var url = $"{Objects}?prefix={Uri.EscapeDataString(prefix)}&maxResults={max}&fields=nextPageToken,items(name,size,timeCreated)";
+        if (token is not null)
+        {
+            url += $"&pageToken={Uri.EscapeDataString(token)}";
+        }
+
         using var response = await _store.RequestAsync(() => new HttpRequestMessage(HttpMethod.Get, url), 0, cancellation).ConfigureAwait(false);
         try
         {
-            var page = JsonSerializer.Deserialize<Page>(
-                await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false), JsonSerializerOptions.Web);
-            return ((page?.Items ?? []).Select(item => new ListedObject(item.Name, item.Size) { Written = item.TimeCreated }), page?.NextPageToken);
+            var json = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+            var page = JsonSerializer.Deserialize<Page>(json, JsonSerializerOptions.Web);
+            var items = page?.Items ?? [];
+            var objects = items.Select(item => new ListedObject(item.Name, item.Size) { Written = item.TimeCreated });
+            return (objects, page?.NextPageToken);
         }
         catch (JsonException)
         {
@@ -108,7 +119,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private static ByteArrayContent ContentOf(ArraySegment<byte> bytes) =>
         new(bytes.Array!, bytes.Offset, bytes.Count) { Headers = { ContentType = new MediaTypeHeaderValue(BytesType) } };
 
-    private StoreException Strange(string what) => new($"{Where} {what}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
+    private StoreException Strange(string problem) => new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
 
     private sealed record Page(List<Item>? Items, string? NextPageToken);
 
@@ -146,18 +157,23 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             }
             catch (StoreException e) when ((int)e.Status == Aborted)
             {
-                // That is the success.
+                // This status means success.
             }
         }
 
         /// <summary>The bytes that the store has kept, from the header <c>Range: bytes=0-42</c>.</summary>
-        private static long PersistedBytes(HttpResponseMessage response) =>
-            response.Headers.NonValidated.TryGetValues("Range", out var range)
-            && long.TryParse(range.ToString().Split('-')[^1], CultureInfo.InvariantCulture, out var last)
-                ? last + 1
-                : 0;
+        private static long PersistedBytes(HttpResponseMessage response)
+        {
+            if (!response.Headers.NonValidated.TryGetValues("Range", out var range))
+            {
+                return 0;
+            }
 
-        /// <param name="md5">Of the whole object, with its last part.</param>
+            var rangeEnd = range.ToString().Split('-')[^1];
+            return long.TryParse(rangeEnd, CultureInfo.InvariantCulture, out var last) ? last + 1 : 0;
+        }
+
+        /// <param name="md5">The hash of the whole object for its last part; null for other parts.</param>
         private async Task SendAsync(ArraySegment<byte> part, string? md5, CancellationToken cancellation)
         {
             var end = _sent + part.Count;
@@ -167,13 +183,14 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
                 var rest = part[^(int)(end - _sent)..];
                 using var response = await store.RequestAsync(() => RequestOf(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
                 var isComplete = response.StatusCode != GcsConnection.Incomplete;
-                var kept = isComplete ? end : PersistedBytes(response);
-                if (kept <= _sent || kept > end || isComplete != (md5 is not null && kept == end))
+                var persistedBytes = isComplete ? end : PersistedBytes(response);
+                var shouldBeComplete = md5 is not null && persistedBytes == end;
+                if (persistedBytes <= _sent || persistedBytes > end || isComplete != shouldBeComplete)
                 {
                     throw new StoreException($"{store.Where} has not kept a part of an object.", isTemporary: true, null);
                 }
 
-                _sent = kept;
+                _sent = persistedBytes;
             }
         }
 

@@ -14,6 +14,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     private const string Scope = "https://www.googleapis.com/auth/devstorage.read_write";
     private const int MaxKeyBytes = 64 << 10;
+    private const int MaxBackoffDoublings = 7;
+    private const int MaxMessageLength = 300;
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(200);
 
@@ -31,21 +33,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
     /// <inheritdoc cref="RequestAsync(Func{HttpRequestMessage}, long, CancellationToken)"/>
     public Task<HttpResponseMessage> RequestAsync(
         Func<HttpRequestMessage> request, HttpCompletionOption until, long bytes, CancellationToken cancellation) => Deadline.WithinAsync(
-        async stop =>
-        {
-            for (var retries = 0; ; retries++)
-            {
-                try
-                {
-                    return await Deadline.WithinAsync(attemptToken => SendAsync(request, until, attemptToken), null, 0, Where, Explain, stop)
-                        .ConfigureAwait(false);
-                }
-                catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
-                {
-                    await Task.Delay(MinBackoff * (1 << Math.Min(retries, 7)), stop).ConfigureAwait(false);
-                }
-            }
-        },
+        stop => SendWithRetriesAsync(request, until, stop),
         settings.RequestTimeout,
         bytes,
         Where,
@@ -53,6 +41,25 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         cancellation);
 
     public void Dispose() => _http.Dispose();
+
+    private async Task<HttpResponseMessage> SendWithRetriesAsync(
+        Func<HttpRequestMessage> createRequest, HttpCompletionOption until, CancellationToken cancellation)
+    {
+        for (var retries = 0; ; retries++)
+        {
+            try
+            {
+                return await Deadline
+                    .WithinAsync(stop => SendAsync(createRequest, until, stop), null, 0, Where, Explain, cancellation)
+                    .ConfigureAwait(false);
+            }
+            catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
+            {
+                var backoff = MinBackoff * (1 << Math.Min(retries, MaxBackoffDoublings));
+                await Task.Delay(backoff, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
 
     private static string MessageOf(string body)
     {
@@ -64,29 +71,37 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
             // Downloads are refused in plain text.
-            return body[..Math.Min(body.Length, 300)].Trim();
+            return body[..Math.Min(body.Length, MaxMessageLength)].Trim();
         }
     }
 
-    private async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> make, HttpCompletionOption until, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> createRequest, HttpCompletionOption until, CancellationToken cancellation)
     {
-        using var request = make();
-        if ((_credential ??= await FindCredentialAsync(cancellation).ConfigureAwait(false)) is { } credential)
+        using var request = createRequest();
+        var credential = _credential;
+        if (credential is null)
+        {
+            credential = await FindCredentialAsync(cancellation).ConfigureAwait(false);
+            _credential = credential;
+        }
+
+        if (credential is not null)
         {
             var token = await credential.GetAccessTokenForRequestAsync(cancellationToken: cancellation).ConfigureAwait(false);
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         }
 
         var response = await _http.SendAsync(request, until, cancellation).ConfigureAwait(false);
-        if (response.IsSuccessStatusCode || (response.StatusCode == Incomplete && request.Method == HttpMethod.Put))
+        var isPartAccepted = response.StatusCode == Incomplete && request.Method == HttpMethod.Put;
+        if (response.IsSuccessStatusCode || isPartAccepted)
         {
             return response;
         }
 
         using (response)
         {
-            throw Rejection(request.Method, response.StatusCode,
-                MessageOf(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)));
+            var body = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+            throw Rejection(request.Method, response.StatusCode, MessageOf(body));
         }
     }
 
@@ -132,7 +147,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
     /// <returns>Null where requests go without a token.</returns>
     private async Task<ITokenAccess?> FindCredentialAsync(CancellationToken cancellation)
     {
-        if ((settings.KeyJson ?? await ReadKeyAsync(cancellation).ConfigureAwait(false)) is { } key)
+        var key = settings.KeyJson ?? await ReadKeyAsync(cancellation).ConfigureAwait(false);
+        if (key is not null)
         {
             try
             {
@@ -148,11 +164,15 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             }
         }
 
+        if (settings.Url is not null)
+        {
+            return null;
+        }
+
         try
         {
-            return settings.Url is null
-                ? (await GoogleCredential.GetApplicationDefaultAsync(cancellation).ConfigureAwait(false)).CreateScoped(Scope)
-                : null;
+            var credential = await GoogleCredential.GetApplicationDefaultAsync(cancellation).ConfigureAwait(false);
+            return credential.CreateScoped(Scope);
         }
         catch (InvalidOperationException e)
         {
@@ -171,7 +191,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         {
             using var file = new StreamReader(path);
             var text = new char[MaxKeyBytes];
-            return new string(text, 0, await file.ReadBlockAsync(text, cancellation).ConfigureAwait(false));
+            var length = await file.ReadBlockAsync(text, cancellation).ConfigureAwait(false);
+            return new string(text, 0, length);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

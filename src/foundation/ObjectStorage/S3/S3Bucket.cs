@@ -17,11 +17,11 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     public override async Task AbortUploadsAsync(string name, CancellationToken cancellation)
     {
         var key = KeyOf(name);
-        var found = await _store.RequestAsync(
+        var response = await _store.RequestAsync(
             (client, stop) => client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
             0,
             cancellation).ConfigureAwait(false);
-        foreach (var upload in (found.MultipartUploads ?? []).Where(upload => upload.Key == key))
+        foreach (var upload in (response.MultipartUploads ?? []).Where(upload => upload.Key == key))
         {
             await new Parts(_store, _requests, key, upload.UploadId).AbortAsync(cancellation).ConfigureAwait(false);
         }
@@ -38,17 +38,21 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
             cancellation);
     }
 
-    internal override Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation) =>
-        _store.RequestAsync(
-            (client, stop) => client.PutObjectAsync(_requests.Put(key, bytes, condition?.Tag, condition is { Tag: null } ? "*" : null), stop),
+    internal override Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+    {
+        var ifMatch = condition?.Tag;
+        var ifNoneMatch = condition is { Tag: null } ? "*" : null;
+        return _store.RequestAsync(
+            (client, stop) => client.PutObjectAsync(_requests.Put(key, bytes, ifMatch, ifNoneMatch), stop),
             bytes.Count,
             cancellation);
+    }
 
     internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
     {
-        var begun = await _store.RequestAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.Begin(key), stop), 0, cancellation)
+        var response = await _store.RequestAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.Begin(key), stop), 0, cancellation)
             .ConfigureAwait(false);
-        return new Parts(_store, _requests, key, begun.UploadId);
+        return new Parts(_store, _requests, key, response.UploadId);
     }
 
     private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
@@ -65,10 +69,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         {
             var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = prefix, MaxKeys = max, ContinuationToken = token };
             var page = await _store.RequestAsync((client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
-            return (
-                (page.S3Objects ?? []).Select(listed =>
-                    new ListedObject(listed.Key, listed.Size ?? 0) { Written = listed.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch }),
-                page.IsTruncated == true ? page.NextContinuationToken : null);
+            var items = page.S3Objects ?? [];
+            var nextToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+            return (items.Select(ToListedObject), nextToken);
         }
         catch (FileNotFoundException e)
         {
@@ -83,6 +86,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
 
     private protected override void Close() => _store.Dispose();
 
+    private static ListedObject ToListedObject(S3Object item) =>
+        new(item.Key, item.Size ?? 0) { Written = item.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch };
+
     private sealed class Parts(S3Connection store, S3Requests requests, string key, string id) : IPartWriter
     {
         /// <summary>The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.</summary>
@@ -93,9 +99,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         public async Task AddAsync(ArraySegment<byte> part, CancellationToken cancellation)
         {
             var number = _parts.Count + 1;
-            var sent = await store.RequestAsync(
+            var response = await store.RequestAsync(
                 (client, stop) => client.UploadPartAsync(requests.Part(key, id, number, part), stop), part.Count, cancellation).ConfigureAwait(false);
-            _parts.Add(new PartETag(number, sent.ETag));
+            _parts.Add(new PartETag(number, response.ETag));
         }
 
         public async Task CompleteAsync(ArraySegment<byte> last, CancellationToken cancellation)

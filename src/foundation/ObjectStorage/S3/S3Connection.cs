@@ -24,38 +24,38 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
     public async Task<T> RequestAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
     {
-        var isGuess = _isGuess;
-        var first = _region;
-        string? named;
+        var isRegionGuessed = _isGuess;
+        var firstRegion = _region;
+        string? reportedRegion;
         try
         {
-            return await QueryInAsync(first).ConfigureAwait(false);
+            return await SendToRegionAsync(firstRegion).ConfigureAwait(false);
         }
         catch (StoreException e) when (_errors.MayBeAboutRegion(e))
         {
-            named = S3Errors.RegionNamedBy(e);
-            if (named is null && isGuess)
+            reportedRegion = S3Errors.RegionNamedBy(e);
+            if (reportedRegion is null && isRegionGuessed)
             {
                 try
                 {
-                    return await QueryInAsync(SecondGuess).ConfigureAwait(false);
+                    return await SendToRegionAsync(SecondGuess).ConfigureAwait(false);
                 }
-                catch (StoreException second) when (_errors.MayBeAboutRegion(second))
+                catch (StoreException fallbackError) when (_errors.MayBeAboutRegion(fallbackError))
                 {
                     // If this response names no region either, the first error is reported.
-                    named = S3Errors.RegionNamedBy(second);
+                    reportedRegion = S3Errors.RegionNamedBy(fallbackError);
                 }
             }
 
-            if (named is null || named == first)
+            if (reportedRegion is null || reportedRegion == firstRegion)
             {
                 throw;
             }
         }
 
-        return await QueryInAsync(named).ConfigureAwait(false);
+        return await SendToRegionAsync(reportedRegion).ConfigureAwait(false);
 
-        async Task<T> QueryInAsync(string region)
+        async Task<T> SendToRegionAsync(string region)
         {
             try
             {
@@ -96,7 +96,13 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
     {
         lock (_clients)
         {
-            return _clients.TryGetValue(region, out var client) ? client : _clients[region] = Connect(region);
+            if (!_clients.TryGetValue(region, out var client))
+            {
+                client = Connect(region);
+                _clients[region] = client;
+            }
+
+            return client;
         }
     }
 
@@ -135,8 +141,16 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
             config.ProxyCredentials = settings.ProxyLogin;
         }
 
-        return settings.KeyId is { } id ? new AmazonS3Client(new BasicAWSCredentials(id, settings.Secret), config)
-            : settings.IsAnonymous ? new AmazonS3Client(new AnonymousAWSCredentials(), config)
-            : new AmazonS3Client(config);
+        if (settings.KeyId is { } id)
+        {
+            return new AmazonS3Client(new BasicAWSCredentials(id, settings.Secret), config);
+        }
+
+        if (settings.IsAnonymous)
+        {
+            return new AmazonS3Client(new AnonymousAWSCredentials(), config);
+        }
+
+        return new AmazonS3Client(config);
     }
 }

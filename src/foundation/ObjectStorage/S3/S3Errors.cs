@@ -13,18 +13,32 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     public static string? RegionNamedBy(StoreException error)
     {
         var response = error.InnerException as AmazonServiceException;
-        var header = (response?.InnerException as HttpErrorResponseException)?.Response?.GetHeaderValue("x-amz-bucket-region");
-        var region = header is { Length: > 0 } ? header : ExpectedRegion().Match(response?.Message ?? "").Groups[1].Value;
+        var httpError = response?.InnerException as HttpErrorResponseException;
+        var region = httpError?.Response?.GetHeaderValue("x-amz-bucket-region");
+        if (string.IsNullOrEmpty(region))
+        {
+            region = ExpectedRegion().Match(response?.Message ?? "").Groups[1].Value;
+        }
+
         // The name may become a part of a host name.
-        return region.Length is > 0 and < 64 && region.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-') ? region : null;
+        var isDnsLabel = region.Length is > 0 and < 64
+            && region.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-');
+        return isDnsLabel ? region : null;
     }
 
     /// <summary>
     /// Whether a wrong region can be the cause: the signature contains it, and at Amazon it also chooses the server, which a firewall may block.
     /// </summary>
-    public bool MayBeAboutRegion(StoreException error) => error.Status == 0
-        ? error.IsTemporary && settings.Url is null
-        : (int)error.Status is 301 or 307 or 400 or 401 or 403 && !error.IsTemporary;
+    public bool MayBeAboutRegion(StoreException error)
+    {
+        var hasResponse = error.Status != 0;
+        if (!hasResponse)
+        {
+            return error.IsTemporary && settings.Url is null;
+        }
+
+        return (int)error.Status is 301 or 307 or 400 or 401 or 403 && !error.IsTemporary;
+    }
 
     public string Where(string region) => $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {region}"}";
 
@@ -32,24 +46,32 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     public IOException? Explain(string region, Exception error) => error switch
     {
         AmazonServiceException { ErrorCode: "NoSuchKey" } => new FileNotFoundException($"An object is missing in {Where(region)}.", error),
-        AmazonServiceException { StatusCode: not 0 } response when Classify(response) is var (isTemporary, advice) => new StoreException(
-            $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {response.Message.TrimEnd('.')}.{advice}",
-            isTemporary,
-            error)
+        AmazonServiceException { StatusCode: not 0 } response => CreateRejection(region, response),
+        AmazonServiceException or HttpRequestException or IOException or TimeoutException or OperationCanceledException =>
+            StoreException.Unreachable(Where(region), error),
+        AmazonClientException => CreateMissingCredentialsError(region, error),
+        _ => null,
+    };
+
+    private StoreException CreateRejection(string region, AmazonServiceException response)
+    {
+        var (isTemporary, advice) = Classify(response);
+        var reason = response.Message.TrimEnd('.');
+        var message = $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
+        return new StoreException(message, isTemporary, response)
         {
             Status = response.StatusCode,
             IsBucketMissing = response.ErrorCode == NoBucket,
-        },
-        AmazonServiceException or HttpRequestException or IOException or TimeoutException or OperationCanceledException =>
-            StoreException.Unreachable(Where(region), error),
+        };
+    }
+
+    private StoreException CreateMissingCredentialsError(string region, Exception error)
+    {
         // Omit a multi-line message, which only lists every place that was searched for credentials.
-        AmazonClientException => new StoreException(
-            $"{Where(region)} needs credentials, and none are found: "
-                + $"{names.Credentials}.{(error.Message.Contains('\n', StringComparison.Ordinal) ? "" : $" ({error.Message})")}",
-            isTemporary: false,
-            error),
-        _ => null,
-    };
+        var detail = error.Message.Contains('\n', StringComparison.Ordinal) ? "" : $" ({error.Message})";
+        var message = $"{Where(region)} needs credentials, and none are found: {names.Credentials}.{detail}";
+        return new StoreException(message, isTemporary: false, error);
+    }
 
     private (bool IsTemporary, string Advice) Classify(AmazonServiceException response) => (response.ErrorCode, (int)response.StatusCode) switch
     {

@@ -44,7 +44,7 @@ internal sealed class S3Requests(S3Settings settings)
     {
         BucketName = settings.Bucket,
         Key = key,
-        ByteRange = range is var (first, last) ? new ByteRange(first, last) : null,
+        ByteRange = range is { } bounds ? new ByteRange(bounds.First, bounds.Last) : null,
         ServerSideEncryptionCustomerMethod = CustomerMethod,
         ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
     };

@@ -45,7 +45,8 @@ public sealed record S3Settings : BucketSettings
         var region = Variable("AWS_REGION")
             ?? Variable("AWS_DEFAULT_REGION")
             ?? FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: false)?.SystemName;
-        return (region, new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard }.ServiceURL?.TrimEnd('/'));
+        var config = new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard };
+        return (region, config.ServiceURL?.TrimEnd('/'));
     }
 
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

@@ -36,6 +36,14 @@ public enum TimeFields
 /// <summary>A date and time pattern such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSX</c>, with English names. Threads may share it.</summary>
 public sealed class DatePattern
 {
+    private const long StartOfYear1Ms = -62_135_596_800_000;
+    private const long StartOfYear10000Ms = 253_402_300_800_000;
+
+    private const string TimeLetters = "ahKkHmsSAnN";
+    private const string ZoneLetters = "VzOXxZ";
+    private const string JodaLetters = "GCYyxwMdDeEaHkKhmsSZ";
+    private const string SimpleDateFormatLetters = "GyYMLwWDdFEuaHkKhmsSzZ";
+
     private readonly string _text;
     private readonly DateDialect _dialect;
     private readonly TimeFields _fields;
@@ -62,9 +70,12 @@ public sealed class DatePattern
     public string Format(long ms, TimeZoneInfo zone, TimeFields fields = TimeFields.All)
     {
         Require(fields);
-        var utc = ms is >= -62_135_596_800_000 and < 253_402_300_800_000
-            ? DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond)
-            : throw new FormatException($"{ms} is no time between the years 1 and 9999.");
+        if (ms is < StartOfYear1Ms or >= StartOfYear10000Ms)
+        {
+            throw new FormatException($"{ms} is no time between the years 1 and 9999.");
+        }
+
+        var utc = DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond);
         var offset = zone.GetUtcOffset(utc);
         return Write(utc + offset, offset, zone);
     }
@@ -100,7 +111,14 @@ public sealed class DatePattern
     private StrictDateReader Fields(string text, bool isLenient)
     {
         var reader = new StrictDateReader(text);
-        return reader.Read(Parts) && (isLenient || reader.IsAtEnd) ? reader : throw new FormatException($"'{text}' does not look like {_text}.");
+        var isMatch = reader.Read(Parts);
+        var hasExcessText = !isLenient && !reader.IsAtEnd;
+        if (!isMatch || hasExcessText)
+        {
+            throw new FormatException($"'{text}' does not look like {_text}.");
+        }
+
+        return reader;
     }
 
     private void Require(TimeFields allowed)
@@ -112,23 +130,45 @@ public sealed class DatePattern
     }
 
     /// <returns>The fields that the parts need.</returns>
-    private TimeFields Check(ImmutableArray<PatternPart> parts) => parts.Aggregate(default(TimeFields), (fields, part) => fields | part switch
+    private TimeFields Check(ImmutableArray<PatternPart> parts)
     {
-        { IsField: false } => Check(part.Parts),
-        _ when MaxLetters(part.Letter) == 0 =>
-            throw new FormatException($"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy"),
-        _ when part.Count > MaxLetters(part.Letter) || part is { Letter: 'V', Count: 1 } =>
-            throw new FormatException($"The pattern {_text} has the field {part.Letter} with {part.Count} letters."),
-        _ when "ahKkHmsSAnN".Contains(part.Letter, StringComparison.Ordinal) => TimeFields.Time,
-        _ => "VzOXxZ".Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Zone : TimeFields.Date,
-    });
+        TimeFields fields = default;
+        foreach (var part in parts)
+        {
+            fields |= part.IsField ? ValidateField(part) : Check(part.Parts);
+        }
+
+        return fields;
+    }
+
+    private TimeFields ValidateField(PatternPart part)
+    {
+        var maxLetters = MaxLetters(part.Letter);
+        if (maxLetters == 0)
+        {
+            throw new FormatException($"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy");
+        }
+
+        if (part.Count > maxLetters || part is { Letter: 'V', Count: 1 })
+        {
+            throw new FormatException($"The pattern {_text} has the field {part.Letter} with {part.Count} letters.");
+        }
+
+        if (TimeLetters.Contains(part.Letter, StringComparison.Ordinal))
+        {
+            return TimeFields.Time;
+        }
+
+        return ZoneLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Zone : TimeFields.Date;
+    }
 
     /// <returns>How often the dialect allows a letter in a row; 0 for a letter that it lacks.</returns>
     private int MaxLetters(char letter) => (_dialect, letter) switch
     {
-        (DateDialect.Joda, _) => "GCYyxwMdDeEaHkKhmsSZ".Contains(letter, StringComparison.Ordinal) ? int.MaxValue : 0,
+        (DateDialect.Joda, _) when JodaLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,
         (DateDialect.SimpleDateFormat, 'X') => 3,
-        (DateDialect.SimpleDateFormat, _) => "GyYMLwWDdFEuaHkKhmsSzZ".Contains(letter, StringComparison.Ordinal) ? int.MaxValue : 0,
+        (DateDialect.SimpleDateFormat, _) when SimpleDateFormatLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,
+        (DateDialect.Joda or DateDialect.SimpleDateFormat, _) => 0,
         (_, 'a' or 'W') => 1,
         (_, 'd' or 'H' or 'h' or 'K' or 'k' or 'm' or 's' or 'w' or 'V') => 2,
         (_, 'D' or 'z') => 3,

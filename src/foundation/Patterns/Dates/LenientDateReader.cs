@@ -21,7 +21,9 @@ internal sealed class LenientDateReader(string text)
         {
             // If another field follows directly, a field has only as many digits as letters.
             var part = parts[i];
-            if (!(part.IsField ? TryRead(part.Letter, part.Count, i + 1 < parts.Length && parts[i + 1].IsField) : TrySkip(part.Text)))
+            var isFixedWidth = i + 1 < parts.Length && parts[i + 1].IsField;
+            var isMatch = part.IsField ? TryReadField(part.Letter, part.Count, isFixedWidth) : TrySkip(part.Text);
+            if (!isMatch)
             {
                 return false;
             }
@@ -41,8 +43,8 @@ internal sealed class LenientDateReader(string text)
         return true;
     }
 
-    /// <param name="isCounted">Whether the field has no more digits than <paramref name="count"/>.</param>
-    private bool TryRead(char letter, int count, bool isCounted)
+    /// <param name="isFixedWidth">Whether the field has no more digits than <paramref name="count"/>.</param>
+    private bool TryReadField(char letter, int count, bool isFixedWidth)
     {
         while (_at < text.Length && text[_at] is ' ' or '\t')
         {
@@ -53,12 +55,23 @@ internal sealed class LenientDateReader(string text)
         switch (letter)
         {
             case 'M' or 'L' when count > 2:
-                return TryReadName([.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month)
-                    && TrySet('M', (month % 12) + 1);
+                if (!TryReadName([.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month))
+                {
+                    return false;
+                }
+
+                _fields['M'] = (month % 12) + 1;
+                return true;
             case 'E':
                 return TryReadName([.. names.DayNames, .. names.AbbreviatedDayNames], out _);
             case 'a':
-                return TryReadName(["AM", "PM"], out var half) && TrySet('a', half);
+                if (!TryReadName(["AM", "PM"], out var halfOfDay))
+                {
+                    return false;
+                }
+
+                _fields['a'] = halfOfDay;
+                return true;
             case 'G':
                 return TryReadName(["AD", "Anno Domini"], out _);
             case 'z' or 'Z' or 'X':
@@ -66,12 +79,21 @@ internal sealed class LenientDateReader(string text)
         }
 
         var start = _at;
-        if (!TryReadNumber(isCounted ? count : int.MaxValue, out var number))
+        var maxLength = isFixedWidth ? count : int.MaxValue;
+        if (!TryReadNumber(maxLength, out var number))
         {
             return false;
         }
 
-        return TrySet(letter == 'L' ? 'M' : letter, letter == 'y' && count <= 2 && _at - start == 2 && number >= 0 ? FullYear((int)number) : number);
+        var hasTwoDigits = _at - start == 2 && number >= 0;
+        if (letter == 'y' && count <= 2 && hasTwoDigits)
+        {
+            number = FullYear((int)number);
+        }
+
+        var field = letter == 'L' ? 'M' : letter;
+        _fields[field] = number;
+        return true;
     }
 
     /// <summary>Combines the fields. A field that is too large carries over into the next higher one.</summary>
@@ -86,12 +108,11 @@ internal sealed class LenientDateReader(string text)
 
         try
         {
-            var hour = _fields.TryGetValue('H', out var hours) ? hours : _fields.TryGetValue('k', out hours) ? (hours == 24 ? 0 : hours)
-                : (Field('K', Field('h', 0) == 12 ? 0 : Field('h', 0)) + (12 * Field('a', 0)));
+            var monthsSinceYear1 = checked((int)((12 * (Field('y', 1970) - 1)) + Field('M', 1) - 1));
             time = new DateTime(1, 1, 1, 0, 0, 0, DateTimeKind.Utc)
-                .AddMonths(checked((int)((12 * (Field('y', 1970) - 1)) + Field('M', 1) - 1)))
+                .AddMonths(monthsSinceYear1)
                 .AddDays(Field('D', Field('d', 1)) - 1)
-                .AddHours(hour)
+                .AddHours(ResolveHour())
                 .AddMinutes(Field('m', 0) - Field('Z', 0))
                 .AddSeconds(Field('s', 0))
                 .AddMilliseconds(Field('S', 0));
@@ -110,18 +131,35 @@ internal sealed class LenientDateReader(string text)
         return year > latest ? year - 100 : year;
     }
 
-    private long Field(char letter, long otherwise) => _fields.GetValueOrDefault(letter, otherwise);
+    private long Field(char letter, long defaultValue) => _fields.GetValueOrDefault(letter, defaultValue);
 
-    private bool TrySet(char letter, long value)
+    private long ResolveHour()
     {
-        _fields[letter] = value;
-        return true;
+        if (_fields.TryGetValue('H', out var hour))
+        {
+            return hour;
+        }
+
+        if (_fields.TryGetValue('k', out hour))
+        {
+            return hour == 24 ? 0 : hour;
+        }
+
+        if (!_fields.TryGetValue('K', out hour))
+        {
+            var clockHour = Field('h', 0);
+            hour = clockHour == 12 ? 0 : clockHour;
+        }
+
+        return hour + (12 * Field('a', 0));
     }
+
+    private bool IsNext(char character) => _at < text.Length && text[_at] == character;
 
     private bool TryReadNumber(int max, out long number)
     {
         var start = _at;
-        var end = _at < text.Length && text[_at] == '-' ? _at + 1 : _at;
+        var end = IsNext('-') ? _at + 1 : _at;
         while (end < text.Length && end - start < max && char.IsAsciiDigit(text[end]))
         {
             end++;
@@ -134,30 +172,47 @@ internal sealed class LenientDateReader(string text)
     private bool TryReadName(string[] names, out int index)
     {
         index = Array.FindIndex(names, name => string.Compare(text, _at, name, 0, name.Length, StringComparison.OrdinalIgnoreCase) == 0);
-        _at += index < 0 ? 0 : names[index].Length;
-        return index >= 0;
+        if (index < 0)
+        {
+            return false;
+        }
+
+        _at += names[index].Length;
+        return true;
     }
 
     /// <summary>UTC by one of its names, or a difference to it: +01:00, +0100, +01.</summary>
     private bool TryReadZone()
     {
-        if (TryReadName(Zones, out _) && (_at >= text.Length || text[_at] is not ('+' or '-')))
+        var hasUtcName = TryReadName(Zones, out _);
+        if (!IsNext('+') && !IsNext('-'))
         {
-            return TrySet('Z', 0);
+            if (hasUtcName)
+            {
+                _fields['Z'] = 0;
+            }
+
+            return hasUtcName;
         }
 
-        if (_at >= text.Length || text[_at] is not ('+' or '-'))
-        {
-            return false;
-        }
-
-        var sign = text[_at++] == '-' ? -1 : 1;
+        var sign = IsNext('-') ? -1 : 1;
+        _at++;
         if (!TryReadNumber(2, out var hours))
         {
             return false;
         }
 
-        _at += _at < text.Length && text[_at] == ':' ? 1 : 0;
-        return TrySet('Z', sign * ((60 * hours) + (TryReadNumber(2, out var minutes) ? minutes : 0)));
+        if (IsNext(':'))
+        {
+            _at++;
+        }
+
+        if (!TryReadNumber(2, out var minutes))
+        {
+            minutes = 0;
+        }
+
+        _fields['Z'] = sign * ((60 * hours) + minutes);
+        return true;
     }
 }

@@ -9,6 +9,9 @@ namespace Milena.Patterns;
 /// <param name="Parts">The content of an optional section.</param>
 public sealed record PatternPart(char Letter, int Count, string Text, ImmutableArray<PatternPart> Parts)
 {
+    internal const char LiteralMarker = '\0';
+    internal const char SectionMarker = '[';
+
     // The length is limited because patterns may come from records, and each nested [ uses stack space.
     private const int MaxLength = 1000;
 
@@ -30,21 +33,21 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
     /// <exception cref="FormatException">The pattern is too long, or its quotes or brackets do not pair up.</exception>
     public static ImmutableArray<PatternPart> Split(string pattern, DateDialect dialect)
     {
-        var at = 0;
+        var position = 0;
         if (pattern.Length > MaxLength)
         {
             throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
         }
 
-        return Split(pattern, dialect == DateDialect.DateTimeFormatter, ref at, isOptional: false);
+        return Split(pattern, dialect == DateDialect.DateTimeFormatter, ref position, isOptional: false);
     }
 
-    private static ImmutableArray<PatternPart> Split(string pattern, bool hasSections, ref int at, bool isOptional)
+    private static ImmutableArray<PatternPart> Split(string pattern, bool hasSections, ref int position, bool isOptional)
     {
         var parts = new List<PatternPart>();
-        while (at < pattern.Length)
+        while (position < pattern.Length)
         {
-            var letter = pattern[at++];
+            var letter = pattern[position++];
             if (hasSections && letter == ']')
             {
                 if (!isOptional)
@@ -55,35 +58,82 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
                 return [.. parts];
             }
 
-            var count = char.IsAsciiLetter(letter) ? 1 + pattern.Length - at - pattern.AsSpan(at).TrimStart(letter).Length : 0;
-            at += Math.Max(count - 1, 0);
-            parts.Add(letter switch
+            if (char.IsAsciiLetter(letter))
             {
-                _ when count > 0 => new(letter, count, "", []),
-                '[' when hasSections => new('[', 0, "", Split(pattern, hasSections, ref at, isOptional: true)),
-                '{' or '}' or '#' when hasSections => throw new FormatException($"The pattern {pattern} has the reserved character {letter}."),
-                // DateTimeFormatter reads '''' as a quoted text with one quote in it; the others read it as two quotes.
-                '\'' when !hasSections && at < pattern.Length && pattern[at] == '\'' => new('\0', 0, pattern[at++].ToString(), []),
-                _ => new('\0', 0, letter == '\'' ? Quoted(pattern, ref at) : letter.ToString(), []),
-            });
+                parts.Add(ReadField(pattern, letter, ref position));
+            }
+            else if (hasSections && letter == '[')
+            {
+                var section = Split(pattern, hasSections, ref position, isOptional: true);
+                parts.Add(new(SectionMarker, Count: 0, Text: "", section));
+            }
+            else if (hasSections && letter is '{' or '}' or '#')
+            {
+                throw new FormatException($"The pattern {pattern} has the reserved character {letter}.");
+            }
+            else
+            {
+                var text = ReadLiteral(pattern, letter, hasSections, ref position);
+                parts.Add(new(LiteralMarker, Count: 0, text, Parts: []));
+            }
         }
 
         return [.. parts];
     }
 
-    private static string Quoted(string pattern, ref int at)
+    private static PatternPart ReadField(string pattern, char letter, ref int position)
+    {
+        var count = 1;
+        while (TrySkip(pattern, letter, ref position))
+        {
+            count++;
+        }
+
+        return new(letter, count, Text: "", Parts: []);
+    }
+
+    private static string ReadLiteral(string pattern, char first, bool hasSections, ref int position)
+    {
+        if (first != '\'')
+        {
+            return first.ToString();
+        }
+
+        // DateTimeFormatter reads '''' as a quoted text with one quote in it; the others read it as two quotes.
+        if (!hasSections && TrySkip(pattern, '\'', ref position))
+        {
+            return "'";
+        }
+
+        return Quoted(pattern, ref position);
+    }
+
+    private static string Quoted(string pattern, ref int position)
     {
         var text = new StringBuilder();
-        for (; at < pattern.Length; at++)
+        while (position < pattern.Length)
         {
-            if (pattern[at] == '\'' && (++at == pattern.Length || pattern[at] != '\''))
+            var character = pattern[position++];
+            // A doubled quote stands for one quote, and does not end the text.
+            if (character == '\'' && !TrySkip(pattern, '\'', ref position))
             {
                 return text.Length == 0 ? "'" : text.ToString();
             }
 
-            text.Append(pattern[at]);
+            text.Append(character);
         }
 
         throw new FormatException($"A quote in the pattern {pattern} is not closed.");
+    }
+
+    private static bool TrySkip(string pattern, char expected, ref int position)
+    {
+        if (position >= pattern.Length || pattern[position] != expected)
+        {
+            return false;
+        }
+
+        position++;
+        return true;
     }
 }

@@ -7,6 +7,8 @@ namespace Milena.Patterns;
 internal sealed class StrictDateReader(string text)
 {
     private const int MaxDigits = 18;
+    private const long MsPerDay = 86_400_000;
+    private const long NanosPerMs = 1_000_000;
 
     private static readonly DateTimeFormatInfo Names = DateTimeFormatInfo.InvariantInfo;
 
@@ -21,19 +23,20 @@ internal sealed class StrictDateReader(string text)
     {
         for (var i = 0; i < parts.Length; i++)
         {
-            if (parts[i].Letter == '[')
+            if (parts[i].Letter == PatternPart.SectionMarker)
             {
-                var fields = new Dictionary<char, long>(_fields);
-                var zone = _zone;
-                var at = _at;
+                // An optional section that does not match is undone.
+                var savedFields = new Dictionary<char, long>(_fields);
+                var savedZone = _zone;
+                var savedPosition = _at;
                 if (!Read(parts[i].Parts))
                 {
-                    _fields = fields;
-                    _zone = zone;
-                    _at = at;
+                    _fields = savedFields;
+                    _zone = savedZone;
+                    _at = savedPosition;
                 }
             }
-            else if (!Read(parts[i], FixedDigitsFrom(parts, i + 1)))
+            else if (!TryReadPart(parts[i], FixedDigitsFrom(parts, i + 1)))
             {
                 return false;
             }
@@ -44,33 +47,90 @@ internal sealed class StrictDateReader(string text)
 
     /// <param name="isLenient">Whether months and days that are too large roll over into the next year or month.</param>
     /// <exception cref="FormatException">There is no such date or time.</exception>
-    public long Resolve(TimeZoneInfo zone, bool isLenient) =>
-        (long)(TimeZones.ToUtc(Date(isLenient).AddMilliseconds(TimeOfDay()), _zone ?? zone) - DateTime.UnixEpoch).TotalMilliseconds;
+    public long Resolve(TimeZoneInfo zone, bool isLenient)
+    {
+        var local = Date(isLenient).AddMilliseconds(TimeOfDay());
+        var utc = TimeZones.ToUtc(local, _zone ?? zone);
+        return (long)(utc - DateTime.UnixEpoch).TotalMilliseconds;
+    }
 
     /// <returns>Days since 1970, where the text has a whole date.</returns>
     /// <exception cref="FormatException">There is no such date.</exception>
-    public int ResolveDate() => Has('y') && (Has('D') || (Has('M') && Has('d'))) && TimeOfDay() >= 0
-        ? (Date(isLenient: false) - DateTime.UnixEpoch).Days : throw new FormatException($"'{text}' has no whole date.");
+    public int ResolveDate()
+    {
+        var hasDay = Has('D') || (Has('M') && Has('d'));
+        if (!Has('y') || !hasDay)
+        {
+            throw new FormatException($"'{text}' has no whole date.");
+        }
+
+        // The time is not used, but its fields must be in range.
+        _ = TimeOfDay();
+        return (Date(isLenient: false) - DateTime.UnixEpoch).Days;
+    }
 
     /// <returns>Milliseconds since midnight, where the text has an hour.</returns>
     /// <exception cref="FormatException">There is no such time.</exception>
-    public int ResolveTime() =>
-        Has('A') || Has('N') || ((Has('H') || Has('k') || (Has('a') && (Has('h') || Has('K')))) && (Has('m') || !(Has('s') || Has('n'))))
-            ? (int)TimeOfDay() : throw new FormatException($"'{text}' has no whole time of day.");
+    public int ResolveTime()
+    {
+        if (!HasCompleteTime())
+        {
+            throw new FormatException($"'{text}' has no whole time of day.");
+        }
 
-    private static int FixedDigitsFrom(ImmutableArray<PatternPart> parts, int index) =>
-        index < parts.Length && parts[index].FixedDigits is > 0 and var digits ? digits + FixedDigitsFrom(parts, index + 1) : 0;
+        return (int)TimeOfDay();
+    }
+
+    private static int FixedDigitsFrom(ImmutableArray<PatternPart> parts, int index)
+    {
+        var digits = 0;
+        for (var i = index; i < parts.Length && parts[i].FixedDigits > 0; i++)
+        {
+            digits += parts[i].FixedDigits;
+        }
+
+        return digits;
+    }
+
+    private bool HasCompleteTime()
+    {
+        // These are the milliseconds and nanoseconds since midnight.
+        if (Has('A') || Has('N'))
+        {
+            return true;
+        }
+
+        var hasAmPmHour = Has('a') && (Has('h') || Has('K'));
+        var hasHour = Has('H') || Has('k') || hasAmPmHour;
+        var skipsMinute = !Has('m') && (Has('s') || Has('n'));
+        return hasHour && !skipsMinute;
+    }
 
     private bool Has(char letter) => _fields.ContainsKey(letter);
 
     private DateTime Date(bool isLenient)
     {
-        var year = (int)Field('y', 1, 9999, 1970);
-        var month = (int)Field('M', 1, isLenient ? 99 : 12, (Field('Q', 1, 4, 1) * 3) - 2);
-        // The 31st of a shorter month is its last day.
-        var date = Has('D') ? new DateTime(year, 1, 1).AddDays(Field('D', 1, DateTime.IsLeapYear(year) ? 366 : 365, 1) - 1)
-            : isLenient ? new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(Field('d', 1, 99, 1) - 1)
-            : new DateTime(year, month, (int)Math.Min(Field('d', 1, 31, 1), DateTime.DaysInMonth(year, month)));
+        var year = (int)Field('y', 1, 9999, defaultValue: 1970);
+        var firstMonthOfQuarter = (Field('Q', 1, 4, defaultValue: 1) * 3) - 2;
+        var maxMonth = isLenient ? 99 : 12;
+        var month = (int)Field('M', 1, maxMonth, defaultValue: firstMonthOfQuarter);
+        DateTime date;
+        if (Has('D'))
+        {
+            var daysInYear = DateTime.IsLeapYear(year) ? 366 : 365;
+            date = new DateTime(year, 1, 1).AddDays(Field('D', 1, daysInYear, defaultValue: 1) - 1);
+        }
+        else if (isLenient)
+        {
+            date = new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(Field('d', 1, 99, defaultValue: 1) - 1);
+        }
+        else
+        {
+            // The 31st of a shorter month is its last day.
+            var dayOfMonth = (int)Math.Min(Field('d', 1, 31, defaultValue: 1), DateTime.DaysInMonth(year, month));
+            date = new DateTime(year, month, dayOfMonth);
+        }
+
         if (_fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d'))
         {
             throw new FormatException($"'{text}' names another day of the week than the date has.");
@@ -81,29 +141,53 @@ internal sealed class StrictDateReader(string text)
 
     private long TimeOfDay()
     {
-        var half = Field('h', 0, 12, Field('K', 0, 11, 0)) % 12;
-        var hour = Field('H', 0, 23, Field('k', 0, 24, half + (Field('a', 0, 1, 0) * 12)) % 24);
-        var ms = (((((hour * 60) + Field('m', 0, 59, 0)) * 60) + Field('s', 0, 59, 0)) * 1000) + (Field('n', 0, 999_999_999, 0) / 1_000_000);
-        return Field('N', 0, 86_399_999_999_999, Field('A', 0, 86_399_999, ms) * 1_000_000) / 1_000_000;
+        // Where several fields give the same value, the one that is read later wins.
+        var amPmHour = Field('K', 0, 11, defaultValue: 0);
+        amPmHour = Field('h', 0, 12, defaultValue: amPmHour) % 12;
+        var hour = amPmHour + (Field('a', 0, 1, defaultValue: 0) * 12);
+        hour = Field('k', 0, 24, defaultValue: hour) % 24;
+        hour = Field('H', 0, 23, defaultValue: hour);
+
+        var minuteOfDay = (hour * 60) + Field('m', 0, 59, defaultValue: 0);
+        var secondOfDay = (minuteOfDay * 60) + Field('s', 0, 59, defaultValue: 0);
+        var msOfDay = (secondOfDay * 1000) + (Field('n', 0, 999_999_999, defaultValue: 0) / NanosPerMs);
+        msOfDay = Field('A', 0, MsPerDay - 1, defaultValue: msOfDay);
+        var nanoOfDay = Field('N', 0, (MsPerDay * NanosPerMs) - 1, defaultValue: msOfDay * NanosPerMs);
+        return nanoOfDay / NanosPerMs;
     }
 
-    private long Field(char letter, long least, long max, long otherwise) => !_fields.TryGetValue(letter, out var value) ? otherwise
-        : value >= least && value <= max ? value
-        : throw new FormatException($"'{text}' has {value} where {least} to {max} can stand.");
+    private long Field(char letter, long min, long max, long defaultValue)
+    {
+        if (!_fields.TryGetValue(letter, out var value))
+        {
+            return defaultValue;
+        }
+
+        if (value < min || value > max)
+        {
+            throw new FormatException($"'{text}' has {value} where {min} to {max} can stand.");
+        }
+
+        return value;
+    }
 
     /// <param name="reserved">The number of digits to leave for the following fields.</param>
-    private bool Read(PatternPart part, int reserved)
+    private bool TryReadPart(PatternPart part, int reserved)
     {
         var letter = part.Letter;
         var count = part.Count;
         switch (letter)
         {
-            case '\0':
+            case PatternPart.LiteralMarker:
                 return Take(part.Text);
-            case 'M' or 'L' when count > 2:
-                return Name('M', index => count == 3 ? Names.GetAbbreviatedMonthName(index) : Names.GetMonthName(index), 1, 12);
+            case 'M' or 'L' when count == 3:
+                return Name('M', Names.GetAbbreviatedMonthName, 1, 12);
+            case 'M' or 'L' when count > 3:
+                return Name('M', Names.GetMonthName, 1, 12);
+            case 'E' or 'e' or 'c' when count < 4:
+                return Name('E', index => Names.GetAbbreviatedDayName((DayOfWeek)index), 0, 6);
             case 'E' or 'e' or 'c':
-                return Name('E', index => count < 4 ? Names.GetAbbreviatedDayName((DayOfWeek)index) : Names.GetDayName((DayOfWeek)index), 0, 6);
+                return Name('E', index => Names.GetDayName((DayOfWeek)index), 0, 6);
             case 'a':
                 return Name('a', index => index == 0 ? "AM" : "PM", 0, 1);
             case 'G':
@@ -114,34 +198,41 @@ internal sealed class StrictDateReader(string text)
                 return Zone();
             case 'S':
                 return Number('n', count, count, 0, digits => digits * (long)Math.Pow(10, 9 - count));
+            case 'y' or 'u' when count == 2:
+                return Number('y', minDigits: 2, maxDigits: 2, reserved: 0, year => 2000 + year);
             case 'y' or 'u':
-                return count == 2
-                    ? Number('y', 2, 2, 0, year => 2000 + year)
-                    : Number('y', count, count > 3 ? count : MaxDigits, reserved, year => year);
+                var maxYearDigits = count > 3 ? count : MaxDigits;
+                return Number('y', count, maxYearDigits, reserved, year => year);
             case 'Q' or 'q' when count > 2:
                 return Take("Q") && Number('Q', 1, 1, 0, quarter => quarter);
             default:
-                return Number(
-                    letter == 'L' ? 'M' : letter == 'q' ? 'Q' : letter, count, part.FixedDigits > 0 ? count : MaxDigits, reserved, value => value);
+                var field = letter switch
+                {
+                    'L' => 'M',
+                    'q' => 'Q',
+                    _ => letter,
+                };
+                var maxDigits = part.FixedDigits > 0 ? count : MaxDigits;
+                return Number(field, count, maxDigits, reserved, value => value);
         }
     }
 
-    private bool Take(string wanted)
+    private bool Take(string expected)
     {
-        if (string.Compare(text, _at, wanted, 0, wanted.Length, StringComparison.OrdinalIgnoreCase) != 0)
+        if (string.Compare(text, _at, expected, 0, expected.Length, StringComparison.OrdinalIgnoreCase) != 0)
         {
             return false;
         }
 
-        _at += wanted.Length;
+        _at += expected.Length;
         return true;
     }
 
-    private bool Name(char field, Func<int, string> name, int first, int last)
+    private bool Name(char field, Func<int, string> getName, int first, int last)
     {
         for (var index = first; index <= last; index++)
         {
-            if (Take(name(index)))
+            if (Take(getName(index)))
             {
                 return Set(field, index);
             }
@@ -150,16 +241,17 @@ internal sealed class StrictDateReader(string text)
         return false;
     }
 
-    private bool Number(char field, int least, int max, int reserved, Func<long, long> convert)
+    private bool Number(char field, int minDigits, int maxDigits, int reserved, Func<long, long> convert)
     {
         var count = 0;
-        while (count < MaxDigits && count < max + reserved && _at + count < text.Length && char.IsAsciiDigit(text[_at + count]))
+        var limit = Math.Min(MaxDigits, maxDigits + reserved);
+        while (count < limit && _at + count < text.Length && char.IsAsciiDigit(text[_at + count]))
         {
             count++;
         }
 
-        count = Math.Min(max, count - reserved);
-        if (count < least)
+        count = Math.Min(maxDigits, count - reserved);
+        if (count < minDigits)
         {
             return false;
         }

@@ -49,8 +49,14 @@ public static class TimeZones
 
         if (offset.Length > 1 && offset[0] is '+' or '-')
         {
-            return TimeSpan.TryParseExact(offset[1..], Offsets, CultureInfo.InvariantCulture, out var size) && size <= TimeSpan.FromHours(14)
-                ? Of(offset[0] == '-' ? -size : size, prefix) : throw new FormatException($"'{name}' is no offset such as +02:00.");
+            if (!TimeSpan.TryParseExact(offset[1..], Offsets, CultureInfo.InvariantCulture, out var size)
+                || size > TimeSpan.FromHours(14))
+            {
+                throw new FormatException($"'{name}' is no offset such as +02:00.");
+            }
+
+            var signedOffset = offset[0] == '-' ? -size : size;
+            return Of(signedOffset, prefix);
         }
 
         // Validate the name, because the system opens a file with this name, and names may come from records.
@@ -78,18 +84,39 @@ public static class TimeZones
     {
         // TimeZoneInfo accepts only whole minutes.
         var minutes = TimeSpan.FromMinutes(Math.Truncate(offset.TotalMinutes));
-        var name = minutes == TimeSpan.Zero ? prefix.Length > 0 ? prefix : "Z" : $"{prefix}{(minutes < TimeSpan.Zero ? '-' : '+')}{minutes:hh\\:mm}";
+        var name = prefix;
+        if (minutes != TimeSpan.Zero)
+        {
+            var sign = minutes < TimeSpan.Zero ? '-' : '+';
+            name = $"{prefix}{sign}{minutes:hh\\:mm}";
+        }
+        else if (prefix.Length == 0)
+        {
+            name = "Z";
+        }
+
         return TimeZoneInfo.CreateCustomTimeZone(name, minutes, name, name);
     }
 
     /// <summary>
     /// Converts a local time to UTC. A time in a daylight saving gap is moved forward by the gap. An ambiguous time means its first occurrence.
     /// </summary>
-    internal static DateTime ToUtc(DateTime local, TimeZoneInfo zone)
+    internal static DateTime ToUtc(DateTime local, TimeZoneInfo zone) =>
+        DateTime.SpecifyKind(local - ResolveOffset(local, zone), DateTimeKind.Utc);
+
+    private static TimeSpan ResolveOffset(DateTime local, TimeZoneInfo zone)
     {
-        var offset = zone.IsInvalidTime(local) ? zone.GetUtcOffset(local.AddHours(-3))
-            : zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local).Max()
-            : zone.GetUtcOffset(local);
-        return DateTime.SpecifyKind(local - offset, DateTimeKind.Utc);
+        if (zone.IsInvalidTime(local))
+        {
+            // The offset from before the gap.
+            return zone.GetUtcOffset(local.AddHours(-3));
+        }
+
+        if (zone.IsAmbiguousTime(local))
+        {
+            return zone.GetAmbiguousTimeOffsets(local).Max();
+        }
+
+        return zone.GetUtcOffset(local);
     }
 }

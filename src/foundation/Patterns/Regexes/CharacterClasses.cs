@@ -52,13 +52,22 @@ internal static class CharacterClasses
     /// <returns>The members of a class such as <c>Alpha</c>, <c>Greek</c> or <c>Lu</c>, for use between brackets.</returns>
     public static string Named(string name, bool isNegated)
     {
-        if (!Categories.TryGetValue(name, out var category)
-            && (Classes.TryGetValue(name, out var ranges) || Classes.TryGetValue($"Is{name}", out ranges)))
+        var escapeLetter = isNegated ? 'P' : 'p';
+        if (Categories.TryGetValue(name, out var category))
         {
-            return string.Concat((isNegated ? Others(ranges) : ranges).Chunk(2).Select(range => $"{Escaped(range[0])}-{Escaped(range[1])}"));
+            return $@"\{escapeLetter}{{{category}}}";
         }
 
-        return $@"\{(isNegated ? 'P' : 'p')}{{{category ?? (name is ['I', 's', _] or ['I', 's', _, _] ? name[2..] : name)}}}";
+        if (Classes.TryGetValue(name, out var ranges) || Classes.TryGetValue($"Is{name}", out ranges))
+        {
+            var members = isNegated ? Others(ranges) : ranges;
+            return string.Concat(members.Chunk(2).Select(range => $"{Escaped(range[0])}-{Escaped(range[1])}"));
+        }
+
+        // Java allows "Is" before a category, as in IsL and IsLu.
+        var isPrefixedCategory = name is ['I', 's', _] or ['I', 's', _, _];
+        category = isPrefixedCategory ? name[2..] : name;
+        return $@"\{escapeLetter}{{{category}}}";
     }
 
     /// <summary>A character that means itself, inside and outside a class.</summary>
@@ -74,25 +83,33 @@ internal static class CharacterClasses
     {
         var from = char.ConvertFromUtf32(first);
         var to = char.ConvertFromUtf32(last);
-        return from[0] == to[0] ? $"(?:{from[0]}[{from[1]}-{to[1]}])"
-            : $@"(?:{from[0]}[{from[1]}-\uDFFF]|{to[0]}[\uDC00-{to[1]}]|[{from[0]}-{to[0]}-[{from[0]}{to[0]}]][\uDC00-\uDFFF])";
+        if (from[0] == to[0])
+        {
+            return $"(?:{from[0]}[{from[1]}-{to[1]}])";
+        }
+
+        // One alternative each for the first high surrogate, the last one, and those between.
+        var head = $@"{from[0]}[{from[1]}-\uDFFF]";
+        var tail = $@"{to[0]}[\uDC00-{to[1]}]";
+        var middle = $@"[{from[0]}-{to[0]}-[{from[0]}{to[0]}]][\uDC00-\uDFFF]";
+        return $"(?:{head}|{tail}|{middle})";
     }
 
     /// <summary>The complement of the ranges.</summary>
     private static string Others(string ranges)
     {
-        var others = new StringBuilder();
+        var complement = new StringBuilder();
         var next = 0;
         foreach (var range in ranges.Chunk(2))
         {
             if (range[0] > next)
             {
-                others.Append((char)next).Append((char)(range[0] - 1));
+                complement.Append((char)next).Append((char)(range[0] - 1));
             }
 
             next = range[1] + 1;
         }
 
-        return others.Append((char)next).Append(char.MaxValue).ToString();
+        return complement.Append((char)next).Append(char.MaxValue).ToString();
     }
 }
