@@ -81,8 +81,10 @@ internal sealed class MessageEmitter
     private string[] Interfaces() => _message.Kind switch
     {
         "request" => [$"IRequestMessage<{_message.Name.Substring(0, _message.Name.Length - "Request".Length)}Response>"],
-        "response" => HasField("ThrottleTimeMs") ? ["IResponseMessage", "IThrottledResponse"] : ["IResponseMessage"],
-        _ when IsRecordKey => [$"IMessage<{_message.Name}>", HasField("GroupId") ? "IGroupRecordKey" : "IRecordKey"],
+        "response" when HasField("ThrottleTimeMs") => ["IResponseMessage", "IThrottledResponse"],
+        "response" => ["IResponseMessage"],
+        _ when IsRecordKey && HasField("GroupId") => [$"IMessage<{_message.Name}>", "IGroupRecordKey"],
+        _ when IsRecordKey => [$"IMessage<{_message.Name}>", "IRecordKey"],
         _ => [$"IMessage<{_message.Name}>"],
     };
 
@@ -139,7 +141,8 @@ internal sealed class TypeNames
     public TypeNames(MessageSpec message)
     {
         // A nested class that shares its name with a property would hide it, or be hidden by it.
-        var properties = new HashSet<string>(message.Fields.Concat(message.Structs.SelectMany(field => field.Fields)).Select(field => field.Name));
+        var allFields = message.Fields.Concat(message.Structs.SelectMany(definition => definition.Fields));
+        var properties = new HashSet<string>(allFields.Select(field => field.Name));
         _classes = message.Structs.ToDictionary(
             SpecParser.TypeNameOf,
             definition =>
@@ -230,5 +233,12 @@ internal sealed class TypeNames
         var lower = wanted.Lowest > possible.Lowest ? $"version >= {wanted.Lowest}" : "";
         var upper = wanted.Highest < possible.Highest ? $"version <= {wanted.Highest}" : "";
         return lower.Length > 0 && upper.Length > 0 ? $"{lower} && {upper}" : lower + upper;
+    }
+
+    /// <summary>The same condition as an expression, which is <c>true</c> where it always holds.</summary>
+    public static string FormatBoolean(Versions wanted, Versions possible)
+    {
+        var condition = Condition(wanted, possible);
+        return condition.Length > 0 ? condition : "true";
     }
 }

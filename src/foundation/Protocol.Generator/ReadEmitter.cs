@@ -11,10 +11,10 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
     {
         code.Open($"internal static {className} Read(ref ProtocolReader reader, short version)");
         code.Line($"var message = new {className}();");
-        code.Line($"var flexible = {Flexible(versions)};");
+        code.Line($"var flexible = {TypeNames.FormatBoolean(message.Flexible, versions)};");
         foreach (var field in fields)
         {
-            Guarded(field, versions, () => EmitField(field, versions));
+            EmitIfUntagged(field, versions, () => EmitField(field, versions));
         }
 
         if (message.Flexible.Overlaps(versions))
@@ -28,15 +28,10 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         code.Close();
     }
 
-    private string Flexible(Versions versions) => TypeNames.Condition(message.Flexible, versions) is { Length: > 0 } condition ? condition : "true";
-
     /// <summary>Emits code for the versions in which a field is untagged. In its tagged versions it is read with the tags.</summary>
-    private static void Guarded(FieldSpec field, CodeWriter code, Versions versions, Action body)
+    private void EmitIfUntagged(FieldSpec field, Versions versions, Action body)
     {
-        var plain = field.Tag < 0 ? field.Versions
-            : field.Tagged.Lowest > field.Versions.Lowest ? new Versions(field.Versions.Lowest, (short)(field.Tagged.Lowest - 1))
-            : Versions.None;
-        var condition = TypeNames.Condition(plain, versions);
+        var condition = TypeNames.Condition(field.GetUntaggedVersions(), versions);
         if (condition == "false")
         {
             return;
@@ -54,8 +49,6 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         }
     }
 
-    private void Guarded(FieldSpec field, Versions versions, Action body) => Guarded(field, code, versions, body);
-
     private void EmitTagged(List<FieldSpec> tagged, Versions versions)
     {
         if (tagged.Count == 0)
@@ -72,7 +65,8 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         foreach (var field in tagged)
         {
             var condition = TypeNames.Condition(field.Tagged, versions);
-            code.Line($"case {field.Tag}{(condition.Length > 0 ? $" when {condition}" : "")}:");
+            var guard = condition.Length > 0 ? $" when {condition}" : "";
+            code.Line($"case {field.Tag}{guard}:");
             code.Open();
             EmitField(field, versions);
             code.Line("reader.EndTag(end);");
@@ -91,7 +85,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
 
     private void EmitField(FieldSpec field, Versions versions)
     {
-        var nullable = NullableIn(field, versions);
+        var nullable = TypeNames.FormatBoolean(field.Nullable, versions);
         var compact = field.NeverCompact ? "false" : "flexible";
         if (field.IsArray)
         {
@@ -116,8 +110,12 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         }
         else if (!field.IsPrimitive && TypeNames.IsNullable(field))
         {
-            var isNull =
-                nullable switch { "false" => "", "true" => "reader.ReadIsNull() ? null : ", _ => $"{nullable} && reader.ReadIsNull() ? null : " };
+            var isNull = nullable switch
+            {
+                "false" => "",
+                "true" => "reader.ReadIsNull() ? null : ",
+                _ => $"{nullable} && reader.ReadIsNull() ? null : ",
+            };
             code.Line($"message.{field.Name} = {isNull}{Element(field, compact, "false")};");
         }
         else
@@ -126,8 +124,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         }
     }
 
-    private string NullableIn(FieldSpec field, Versions versions) =>
-        field.Nullable.IsNone ? "false" : TypeNames.Condition(field.Nullable, versions) is { Length: > 0 } condition ? condition : "true";
+    private static bool IsNullableScalar(FieldSpec field) => TypeNames.IsNullable(field) && !field.IsArray;
 
     private string Element(FieldSpec field, string compact, string nullable) => field.Type switch
     {
@@ -142,10 +139,10 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         "uuid" => "reader.ReadUuid()",
         "error" => "(ErrorCode)reader.ReadInt16()",
         "records" => $"reader.ReadRecords({compact}, {nullable})",
-        "string" =>
-            TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableString({compact}, {nullable})" : $"reader.ReadString({compact})",
-        "bytes" =>
-            TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableBytes({compact}, {nullable})" : $"reader.ReadBytes({compact})",
+        "string" when IsNullableScalar(field) => $"reader.ReadNullableString({compact}, {nullable})",
+        "string" => $"reader.ReadString({compact})",
+        "bytes" when IsNullableScalar(field) => $"reader.ReadNullableBytes({compact}, {nullable})",
+        "bytes" => $"reader.ReadBytes({compact})",
         _ => $"{names.ClassOf(field.Type)}.Read(ref reader, version)",
     };
 
@@ -153,12 +150,12 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
     public void EmitMinBytes(List<FieldSpec> fields, Versions versions)
     {
         code.Open("internal static int MinBytes(short version)");
-        code.Line($"var flexible = {Flexible(versions)};");
+        code.Line($"var flexible = {TypeNames.FormatBoolean(message.Flexible, versions)};");
         code.Line("var bytes = flexible ? 1 : 0;");
         foreach (var field in fields)
         {
             var compact = field.NeverCompact ? "false" : "flexible";
-            Guarded(field, versions, () => code.Line($"bytes += {(field.IsArray ? $"{compact} ? 1 : 4" : MinBytesOf(field, versions, compact))};"));
+            EmitIfUntagged(field, versions, () => code.Line($"bytes += {MinBytesOf(field, versions, compact)};"));
         }
 
         code.Line("return bytes;");
@@ -167,13 +164,18 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
 
     private string MinBytesOf(FieldSpec field, Versions versions, string compact)
     {
+        if (field.IsArray)
+        {
+            return $"{compact} ? 1 : 4";
+        }
+
         if (field.IsPrimitive || !TypeNames.IsNullable(field))
         {
             return MinBytes(field, compact);
         }
 
         // A nullable struct takes at least the one byte that says whether it is null.
-        return NullableIn(field, versions) switch
+        return TypeNames.FormatBoolean(field.Nullable, versions) switch
         {
             "true" => "1",
             "false" => MinBytes(field, compact),

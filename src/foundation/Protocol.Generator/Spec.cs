@@ -28,14 +28,14 @@ public readonly struct Versions(short lowest, short highest)
             return true;
         }
 
-        var open = text.EndsWith("+", System.StringComparison.Ordinal);
-        var parts = open ? [text.Substring(0, text.Length - 1)] : text.Split('-');
+        var isOpenEnded = text.EndsWith("+", System.StringComparison.Ordinal);
+        var parts = isOpenEnded ? [text.Substring(0, text.Length - 1)] : text.Split('-');
         if (parts.Length > 2 || !TryParseNumber(parts[0], out var lowest))
         {
             return false;
         }
 
-        var highest = open ? Open : lowest;
+        var highest = isOpenEnded ? Open : lowest;
         if (parts.Length == 2 && (!TryParseNumber(parts[1], out highest) || highest < lowest))
         {
             return false;
@@ -45,7 +45,20 @@ public readonly struct Versions(short lowest, short highest)
         return true;
     }
 
-    public override string ToString() => IsNone ? "none" : Highest == Open ? $"{Lowest}+" : Lowest == Highest ? $"{Lowest}" : $"{Lowest}-{Highest}";
+    public override string ToString()
+    {
+        if (IsNone)
+        {
+            return "none";
+        }
+
+        if (Highest == Open)
+        {
+            return $"{Lowest}+";
+        }
+
+        return Lowest == Highest ? $"{Lowest}" : $"{Lowest}-{Highest}";
+    }
 
     private static bool TryParseNumber(string text, out short number) =>
         short.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
@@ -75,6 +88,21 @@ public sealed class FieldSpec(string name, string type, Versions versions, int l
     public List<FieldSpec> Fields { get; } = [];
 
     public bool IsPrimitive => SpecTypes.Primitive.Contains(Type);
+
+    internal Versions GetUntaggedVersions()
+    {
+        if (Tag < 0)
+        {
+            return Versions;
+        }
+
+        if (Tagged.Lowest <= Versions.Lowest)
+        {
+            return Versions.None;
+        }
+
+        return new Versions(Versions.Lowest, (short)(Tagged.Lowest - 1));
+    }
 }
 
 /// <summary>A request, a response, a stored record, or a header.</summary>
@@ -104,8 +132,9 @@ public sealed class MessageSpec(string name, string kind, int apiKey, Versions v
 
     private static IEnumerable<FieldSpec> StructsBelow(FieldSpec field)
     {
-        var below = field.Fields.SelectMany(StructsBelow);
-        return field.Fields.Count > 0 && !field.IsPrimitive && field.Type != "struct" ? below.Concat([field]) : below;
+        var nested = field.Fields.SelectMany(StructsBelow);
+        var definesInlineStruct = field.Fields.Count > 0 && !field.IsPrimitive && field.Type != "struct";
+        return definesInlineStruct ? nested.Concat([field]) : nested;
     }
 }
 

@@ -71,13 +71,13 @@ internal sealed class SpecChecker
         }
     }
 
-    private void CheckFields(string owner, List<FieldSpec> fields, string[] taken)
+    private void CheckFields(string owner, List<FieldSpec> fields, string[] reservedNames)
     {
         foreach (var field in fields)
         {
             FailIf(!Name.IsMatch(field.Name), field.Line, $"{field.Name} is no name of a field: letters and digits, a capital first");
             FailIf(
-                field.Name == _message.Name || taken.Contains(field.Name),
+                field.Name == _message.Name || reservedNames.Contains(field.Name),
                 field.Line,
                 $"{field.Name} is already something else in the class {owner}");
             FailIf(
@@ -116,10 +116,8 @@ internal sealed class SpecChecker
         }
         else if (text is not null)
         {
-            FailIf(
-                !IsDefaultOf(field, text),
-                field.Line,
-                $"'{text}' is no default of {field.Name}, which is of type {(field.IsArray ? "[]" : "")}{field.Type}");
+            var type = field.IsArray ? $"[]{field.Type}" : field.Type;
+            FailIf(!IsDefaultOf(field, text), field.Line, $"'{text}' is no default of {field.Name}, which is of type {type}");
         }
     }
 
@@ -143,8 +141,8 @@ internal sealed class SpecChecker
     {
         var isHex = text.StartsWith("0x", StringComparison.Ordinal);
         var digits = isHex ? text.Substring(2) : text;
-        return long.TryParse(
-            digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+        var style = isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.AllowLeadingSign;
+        return long.TryParse(digits, style, CultureInfo.InvariantCulture, out var number)
             && number >= lowest && number <= highest;
     }
 
@@ -163,24 +161,22 @@ internal sealed class SpecChecker
             !field.Versions.Contains(field.Tagged) || field.Tagged.Highest != field.Versions.Highest,
             field.Line,
             $"{field.Name} is in versions {field.Versions}, and must have its tag from one of them to the last, not in {field.Tagged}");
-        FailIf(
-            fields.First(spec => spec.Tag == field.Tag) is var first && first != field,
-            field.Line,
-            $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
+        var first = fields.First(spec => spec.Tag == field.Tag);
+        FailIf(first != field, field.Line, $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
     }
 
     /// <summary>Rejects recursive structs, which could nest without end, and array elements of zero bytes, whose number would be unbounded.</summary>
     private void CheckContents()
     {
-        var circle = _structs.Values.FirstOrDefault(definition => Holds(definition, SpecParser.TypeNameOf(definition), []));
-        if (circle is not null)
+        var recursiveStruct = _structs.Values.FirstOrDefault(definition => Holds(definition, SpecParser.TypeNameOf(definition), []));
+        if (recursiveStruct is not null)
         {
-            Fail(circle.Line, $"the struct {SpecParser.TypeNameOf(circle)} holds itself");
+            Fail(recursiveStruct.Line, $"the struct {SpecParser.TypeNameOf(recursiveStruct)} holds itself");
             return;
         }
 
-        foreach (var field in _message.Fields.Concat(_structs.Values.SelectMany(field => field.Fields))
-            .Where(field => field.IsArray && !field.IsPrimitive))
+        var allFields = _message.Fields.Concat(_structs.Values.SelectMany(definition => definition.Fields));
+        foreach (var field in allFields.Where(field => field.IsArray && !field.IsPrimitive))
         {
             for (int version = _message.Versions.Lowest; version <= _message.Versions.Highest; version++)
             {
@@ -194,16 +190,48 @@ internal sealed class SpecChecker
         }
     }
 
-    private bool Holds(FieldSpec definition, string name, HashSet<string> seen) => definition.Fields.Any(field =>
-        !field.IsPrimitive && (field.Type == name || (seen.Add(field.Type) && Holds(_structs[field.Type], name, seen))));
-
-    private bool TakesBytes(FieldSpec definition, Versions version) => _message.Flexible.Contains(version)
-        || definition.Fields.Any(field => field.Versions.Overlaps(version)
-            && (field.IsPrimitive || field.IsArray || field.Nullable.Overlaps(version) || TakesBytes(_structs[field.Type], version)));
-
-    private void FailIf(bool wrong, int line, string message)
+    private bool Holds(FieldSpec definition, string name, HashSet<string> seen)
     {
-        if (wrong)
+        foreach (var field in definition.Fields.Where(field => !field.IsPrimitive))
+        {
+            if (field.Type == name)
+            {
+                return true;
+            }
+
+            var isFirstVisit = seen.Add(field.Type);
+            if (isFirstVisit && Holds(_structs[field.Type], name, seen))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private bool TakesBytes(FieldSpec definition, Versions version)
+    {
+        // A flexible struct has at least the count of its tagged fields.
+        if (_message.Flexible.Contains(version))
+        {
+            return true;
+        }
+
+        foreach (var field in definition.Fields.Where(field => field.Versions.Overlaps(version)))
+        {
+            var hasOwnBytes = field.IsPrimitive || field.IsArray || field.Nullable.Overlaps(version);
+            if (hasOwnBytes || TakesBytes(_structs[field.Type], version))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void FailIf(bool isInvalid, int line, string message)
+    {
+        if (isInvalid)
         {
             Fail(line, message);
         }

@@ -26,7 +26,7 @@ public sealed class SpecGenerator : IIncrementalGenerator
     {
         var files = context.AdditionalTextsProvider
             .Where(file => file.Path.EndsWith(".spec", StringComparison.Ordinal))
-            .Select((file, cancelled) => SpecFile.Parse(file.Path, file.GetText(cancelled)?.ToString()))
+            .Select((file, cancellation) => SpecFile.Parse(file.Path, file.GetText(cancellation)?.ToString()))
             .WithTrackingName(ParseStep);
         var clashes = files.SelectMany((file, _) => file.Names)
             .Collect()
@@ -43,8 +43,8 @@ public sealed class SpecGenerator : IIncrementalGenerator
         foreach (var error in errors)
         {
             var position = new LinePosition(error.Line - 1, 0);
-            context.ReportDiagnostic(
-                Diagnostic.Create(WrongSpec, Location.Create(file.Path, default, new LinePositionSpan(position, position)), error.Message));
+            var location = Location.Create(file.Path, default, new LinePositionSpan(position, position));
+            context.ReportDiagnostic(Diagnostic.Create(WrongSpec, location, error.Message));
         }
 
         if (errors.Count == 0)
@@ -81,13 +81,14 @@ public sealed class SpecGenerator : IIncrementalGenerator
         public IReadOnlyList<MessageSpec> Messages { get; }
         public IReadOnlyList<SpecError> Errors { get; }
 
-        public IEnumerable<(string Kind, int Key, string Name)> Apis => Errors.Count > 0
-            ? []
-            : Messages.Where(message => message.Kind is "request" or "response").Select(message => (message.Kind, message.ApiKey, message.Name));
+        public IEnumerable<(string Kind, int Key, string Name)> Apis => ValidMessages
+            .Where(message => message.Kind is "request" or "response")
+            .Select(message => (message.Kind, message.ApiKey, message.Name));
 
-        public IEnumerable<(string Path, int Line, string Kind, int Key, string Name)> Names => Errors.Count > 0
-            ? []
-            : Messages.Select(message => (Path, message.Line, message.Kind, message.ApiKey, message.Name));
+        public IEnumerable<(string Path, int Line, string Kind, int Key, string Name)> Names =>
+            ValidMessages.Select(message => (Path, message.Line, message.Kind, message.ApiKey, message.Name));
+
+        private IReadOnlyList<MessageSpec> ValidMessages => Errors.Count > 0 ? [] : Messages;
 
         public static SpecFile Parse(string path, string? text)
         {
@@ -115,15 +116,23 @@ public sealed class SpecGenerator : IIncrementalGenerator
 
         public Clashes(ImmutableArray<(string Path, int Line, string Kind, int Key, string Name)> names)
         {
-            foreach (var same in names.GroupBy(name => name.Name).Where(same => same.Count() > 1))
+            foreach (var sameName in names.GroupBy(entry => entry.Name))
             {
-                _clashes.AddRange(same.Skip(1).Select(entry => (entry.Path, entry.Line, $"{entry.Name} is already defined in {same.First().Path}")));
+                var first = sameName.First();
+                foreach (var entry in sameName.Skip(1))
+                {
+                    _clashes.Add((entry.Path, entry.Line, $"{entry.Name} is already defined in {first.Path}"));
+                }
             }
 
-            foreach (var same in names.Where(name => name.Kind == "request").GroupBy(name => name.Key).Where(same => same.Count() > 1))
+            foreach (var sameKey in names.Where(entry => entry.Kind == "request").GroupBy(entry => entry.Key))
             {
-                _clashes.AddRange(same.Skip(1).Where(entry => entry.Name != same.First().Name)
-                    .Select(entry => (entry.Path, entry.Line, $"API key {entry.Key} of {entry.Name} is already that of {same.First().Name}")));
+                var first = sameKey.First();
+                foreach (var entry in sameKey.Where(entry => entry.Name != first.Name))
+                {
+                    var message = $"API key {entry.Key} of {entry.Name} is already that of {first.Name}";
+                    _clashes.Add((entry.Path, entry.Line, message));
+                }
             }
         }
 

@@ -94,9 +94,7 @@ public sealed class SpecParser
 
         switch (words[0])
         {
-            case "api"
-                when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions)
-                    && Range(words[5], out var flexible):
+            case "api" when TryParseKeyedHeader(words, out var key, out var versions, out var flexible):
                 _api = new Api(key, words[2], versions, flexible, line);
                 _message = null;
                 break;
@@ -105,20 +103,39 @@ public sealed class SpecParser
                 api.Sections.Add(words[0]);
                 Start(new MessageSpec(api.Name + suffix, words[0], api.Key, api.Versions, api.Flexible, line));
                 break;
-            case "record"
-                when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions)
-                    && Range(words[5], out var flexible):
+            case "record" when TryParseKeyedHeader(words, out var key, out var versions, out var flexible):
                 Start(new MessageSpec(words[2], "record", key, versions, flexible, line));
                 break;
-            case "data" when words.Length == 5 && words[3] == "flexible" && Range(words[2], out var versions) && Range(words[4], out var flexible):
+            case "data" when TryParseVersions(words, start: 2, out var versions, out var flexible):
                 Start(new MessageSpec(words[1], "data", -1, versions, flexible, line));
                 break;
             default:
-                (_sectionIsWrong, _apiIsWrong) = (true, words[0] == "api");
+                _sectionIsWrong = true;
+                _apiIsWrong = words[0] == "api";
                 Fail(line, "expected 'api KEY NAME VERSIONS flexible VERSIONS', below it 'request' and 'response', "
                     + "'record KEY NAME VERSIONS flexible VERSIONS' or 'data NAME VERSIONS flexible VERSIONS'");
                 break;
         }
+    }
+
+    /// <summary>Parses <c>KIND KEY NAME VERSIONS flexible VERSIONS</c>.</summary>
+    private static bool TryParseKeyedHeader(string[] words, out int key, out Versions versions, out Versions flexible)
+    {
+        key = 0;
+        return TryParseVersions(words, start: 3, out versions, out flexible) && Key(words[1], out key);
+    }
+
+    /// <summary>Parses <c>VERSIONS flexible VERSIONS</c>, which must end the line.</summary>
+    private static bool TryParseVersions(string[] words, int start, out Versions versions, out Versions flexible)
+    {
+        versions = Versions.None;
+        flexible = Versions.None;
+        if (words.Length != start + 3 || words[start + 1] != "flexible")
+        {
+            return false;
+        }
+
+        return Range(words[start], out versions) && Range(words[start + 2], out flexible);
     }
 
     private void Start(MessageSpec message)
@@ -130,7 +147,7 @@ public sealed class SpecParser
     /// <summary>Ends an API, and checks that it has one request and one response, because its catalog entry needs both.</summary>
     private void EndApi()
     {
-        if (_api is { } api && _errors.Count == 0 && (api.Sections.Count != 2 || api.Sections.Distinct().Count() != 2))
+        if (_api is { HasOneRequestAndResponse: false } api && _errors.Count == 0)
         {
             Fail(api.Line, $"the API {api.Name} must have one request and one response");
         }
@@ -168,7 +185,8 @@ public sealed class SpecParser
         _path.RemoveRange(depth - 1, _path.Count - (depth - 1));
         if (depth == 1)
         {
-            (field.Type == "struct" ? _message!.CommonStructs : _message!.Fields).Add(field);
+            var siblings = field.Type == "struct" ? _message!.CommonStructs : _message!.Fields;
+            siblings.Add(field);
         }
         else
         {
@@ -199,16 +217,24 @@ public sealed class SpecParser
         }
 
         // A common struct is written 'struct NAME VERSIONS', so that it reads as a definition.
-        var field = words[0] == "struct" ? new FieldSpec(words[1], "struct", versions, line) : new FieldSpec(words[0], words[1], versions, line);
-        field.Comment = comment;
+        var isCommonStruct = words[0] == "struct";
+        var name = isCommonStruct ? words[1] : words[0];
+        var type = isCommonStruct ? "struct" : words[1];
+        var field = new FieldSpec(name, type, versions, line) { Comment = comment };
         var seen = new HashSet<string>();
         for (var position = 3; position < words.Length;)
         {
             var word = words[position];
-            var fault = seen.Add(word) ? ReadAttribute(field, words, ref position) : $"'{word}' is there twice";
-            if (fault.Length > 0)
+            if (!seen.Add(word))
             {
-                Fail(line, fault);
+                Fail(line, $"'{word}' is there twice");
+                return null;
+            }
+
+            var error = ReadAttribute(field, words, ref position);
+            if (error.Length > 0)
+            {
+                Fail(line, error);
                 return null;
             }
         }
@@ -242,8 +268,12 @@ public sealed class SpecParser
                 position += 2;
                 field.Tag = Key(value, out var tag) ? tag : -1;
                 field.Tagged = Range(range, out var tagged) ? tagged : Versions.None;
-                return field.Tag < 0 ? $"tag needs a number, and '{value}' is none"
-                    : field.Tagged.IsNone ? $"tag {tag} needs versions: {NoRange(range)}" : "";
+                if (field.Tag < 0)
+                {
+                    return $"tag needs a number, and '{value}' is none";
+                }
+
+                return field.Tagged.IsNone ? $"tag {tag} needs versions: {NoRange(range)}" : "";
             default:
                 return $"'{word}' is no attribute of a field; those are: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact";
         }
@@ -266,5 +296,7 @@ public sealed class SpecParser
         public Versions Flexible { get; } = flexible;
         public int Line { get; } = line;
         public List<string> Sections { get; } = [];
+
+        public bool HasOneRequestAndResponse => Sections.Count == 2 && Sections[0] != Sections[1];
     }
 }

@@ -12,7 +12,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
     public void Emit(List<FieldSpec> fields, Versions versions)
     {
         code.Open("public void Write(ref ProtocolWriter writer, short version)");
-        code.Line($"var flexible = {(TypeNames.Condition(message.Flexible, versions) is { Length: > 0 } condition ? condition : "true")};");
+        code.Line($"var flexible = {TypeNames.FormatBoolean(message.Flexible, versions)};");
         foreach (var field in fields)
         {
             EmitGuarded(field, versions);
@@ -31,33 +31,33 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
     /// <summary>Emits IsDefault: whether a struct holds only defaults. Such a struct is not written as a tagged field.</summary>
     public void EmitIsDefault(List<FieldSpec> fields)
     {
-        code.Line($"internal bool IsDefault => {(fields.Count == 0 ? "true" : $"!({string.Join(" || ", fields.Select(IsSet))})")};");
+        var isAnySet = string.Join(" || ", fields.Select(IsSet));
+        var isDefault = fields.Count == 0 ? "true" : $"!({isAnySet})";
+        code.Line($"internal bool IsDefault => {isDefault};");
     }
 
     private void EmitGuarded(FieldSpec field, Versions versions)
     {
-        var plain = field.Tag < 0 ? field.Versions
-            : field.Tagged.Lowest > field.Versions.Lowest ? new Versions(field.Versions.Lowest, (short)(field.Tagged.Lowest - 1))
-            : Versions.None;
-        var written = TypeNames.Condition(plain, versions);
-        if (written != "false")
+        var untaggedCondition = TypeNames.Condition(field.GetUntaggedVersions(), versions);
+        if (untaggedCondition != "false")
         {
-            if (written.Length > 0)
+            if (untaggedCondition.Length > 0)
             {
-                code.Open($"if ({written})");
+                code.Open($"if ({untaggedCondition})");
             }
 
             EmitField(field, versions);
-            if (written.Length > 0)
+            if (untaggedCondition.Length > 0)
             {
                 code.Close();
             }
         }
 
-        var carried = TypeNames.Condition(field.Versions, versions);
-        if (carried.Length > 0 && !field.Ignorable)
+        var supportedCondition = TypeNames.Condition(field.Versions, versions);
+        if (supportedCondition.Length > 0 && !field.Ignorable)
         {
-            code.Open($"if ({(carried == "false" ? "" : $"!({carried}) && ")}{IsSet(field)})");
+            var versionGuard = supportedCondition == "false" ? "" : $"!({supportedCondition}) && ";
+            code.Open($"if ({versionGuard}{IsSet(field)})");
             code.Line($"throw ProtocolWriter.CannotCarry(\"{message.Name}.{field.Name}\", version);");
             code.Close();
         }
@@ -90,10 +90,13 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         }
     }
 
-    private static string When(FieldSpec field, Versions versions) =>
-        TypeNames.Condition(field.Tagged, versions) is { Length: > 0 } condition ? $"{condition} && {IsSet(field)}" : IsSet(field);
+    private static string When(FieldSpec field, Versions versions)
+    {
+        var condition = TypeNames.Condition(field.Tagged, versions);
+        return condition.Length > 0 ? $"{condition} && {IsSet(field)}" : IsSet(field);
+    }
 
-    /// <summary>Whether the field differs from its default.</summary>
+    /// <summary>An expression that is true if the field differs from its default.</summary>
     private static string IsSet(FieldSpec field)
     {
         var value = field.Name;
@@ -109,9 +112,11 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
 
         return field.Type switch
         {
-            "bytes" => TypeNames.IsNullable(field) ? $"{value} is not {{ Length: 0 }}" : $"{value}.Length != 0",
+            "bytes" when TypeNames.IsNullable(field) => $"{value} is not {{ Length: 0 }}",
+            "bytes" => $"{value}.Length != 0",
             "records" => $"!{value}.IsNull",
-            _ when !field.IsPrimitive => TypeNames.IsNullable(field) ? $"({value} is null || !{value}.IsDefault)" : $"!{value}.IsDefault",
+            _ when !field.IsPrimitive && TypeNames.IsNullable(field) => $"({value} is null || !{value}.IsDefault)",
+            _ when !field.IsPrimitive => $"!{value}.IsDefault",
             _ => $"{value} != {TypeNames.Literal(field)}",
         };
     }
@@ -119,17 +124,20 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
     private void EmitField(FieldSpec field, Versions versions)
     {
         var compact = field.NeverCompact ? "false" : "flexible";
-        var nullable = field.Nullable.IsNone ? "false"
-            : TypeNames.Condition(field.Nullable, versions) is { Length: > 0 } condition ? condition
-            : "true";
+        var nullable = TypeNames.FormatBoolean(field.Nullable, versions);
         if (field.IsArray)
         {
-            code.Line(TypeNames.IsNullable(field)
-                ? $"writer.WriteArrayLength({compact}, {nullable}, {field.Name}?.Count);"
-                : $"writer.WriteArrayLength({compact}, false, {field.Name}.Count);");
-            code.Open(TypeNames.IsNullable(field)
-                ? $"for (var index = 0; {field.Name} is not null && index < {field.Name}.Count; index++)"
-                : $"for (var index = 0; index < {field.Name}.Count; index++)");
+            if (TypeNames.IsNullable(field))
+            {
+                code.Line($"writer.WriteArrayLength({compact}, {nullable}, {field.Name}?.Count);");
+                code.Open($"for (var index = 0; {field.Name} is not null && index < {field.Name}.Count; index++)");
+            }
+            else
+            {
+                code.Line($"writer.WriteArrayLength({compact}, false, {field.Name}.Count);");
+                code.Open($"for (var index = 0; index < {field.Name}.Count; index++)");
+            }
+
             code.Line(Element(field, $"{field.Name}[index]", compact, "false"));
             code.Close();
         }
@@ -137,7 +145,8 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         {
             if (nullable != "false")
             {
-                code.Line($"{(nullable == "true" ? "" : $"if ({nullable}) ")}writer.WriteIsNull({field.Name} is null);");
+                var guard = nullable == "true" ? "" : $"if ({nullable}) ";
+                code.Line($"{guard}writer.WriteIsNull({field.Name} is null);");
             }
 
             code.Line($"{field.Name}?.Write(ref writer, version);");

@@ -22,13 +22,16 @@ public static partial class ApiCatalog
     public static ApiInfo? Find(short apiKey) => apiKey >= 0 && apiKey < ByKey.Length ? ByKey[apiKey] : null;
 
     /// <summary>1, or 2 with tagged fields in flexible versions.</summary>
-    public static short RequestHeaderVersion(short apiKey, short version) => version >= ByKey[apiKey]!.FirstFlexibleVersion ? (short)2 : (short)1;
+    public static short RequestHeaderVersion(short apiKey, short version) =>
+        IsFlexible(apiKey, version) ? (short)2 : (short)1;
 
     /// <summary>
     /// 0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows what the broker speaks.
     /// </summary>
     public static short ResponseHeaderVersion(short apiKey, short version) =>
-        apiKey != (short)ApiKey.ApiVersions && version >= ByKey[apiKey]!.FirstFlexibleVersion ? (short)1 : (short)0;
+        apiKey != (short)ApiKey.ApiVersions && IsFlexible(apiKey, version) ? (short)1 : (short)0;
+
+    private static bool IsFlexible(short apiKey, short version) => version >= ByKey[apiKey]!.FirstFlexibleVersion;
 
     private static ApiInfo?[] Index()
     {

@@ -52,20 +52,20 @@ public sealed class MessageBuffer : IDisposable
     /// <summary>The whole message in one array, attachments read in.</summary>
     public byte[] ToArray()
     {
-        var whole = new byte[TotalLength];
-        var from = 0;
-        var to = 0;
+        var message = new byte[TotalLength];
+        var readPosition = 0;
+        var writePosition = 0;
         foreach (var attachment in Attachments)
         {
-            Written.Span[from..attachment.Position].CopyTo(whole.AsSpan(to));
-            to += attachment.Position - from;
-            from = attachment.Position;
-            attachment.Source.Read(0, whole.AsSpan(to, attachment.Source.Length));
-            to += attachment.Source.Length;
+            Written.Span[readPosition..attachment.Position].CopyTo(message.AsSpan(writePosition));
+            writePosition += attachment.Position - readPosition;
+            readPosition = attachment.Position;
+            attachment.Source.Read(0, message.AsSpan(writePosition, attachment.Source.Length));
+            writePosition += attachment.Source.Length;
         }
 
-        Written.Span[from..].CopyTo(whole.AsSpan(to));
-        return whole;
+        Written.Span[readPosition..].CopyTo(message.AsSpan(writePosition));
+        return message;
     }
 
     internal Span<byte> Reserve(int bytes)
@@ -87,7 +87,8 @@ public sealed class MessageBuffer : IDisposable
 
     internal void Attach(IRecordsSource source)
     {
-        (_attachments ??= []).Add(new Attachment(Position, source));
+        _attachments ??= [];
+        _attachments.Add(new Attachment(Position, source));
         _attachedBytes += source.Length;
     }
 }

@@ -13,6 +13,8 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
     public const int MaxTags = 10_000;
 
     private const int BytesOfReplacement = 3;
+    private const int NullLength = -1;
+    private const int InvalidLength = -2;
 
     private readonly ReadOnlySpan<byte> _span = memory.Span;
 
@@ -57,11 +59,18 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
             if (bytes[0] < 0x80)
             {
                 // The fifth byte has space for four bits only.
-                return shift == 28 && bytes[0] > 0x0F ? (uint)Fail() : value;
+                var overflows = shift == 28 && bytes[0] > 0x0F;
+                if (overflows)
+                {
+                    break;
+                }
+
+                return value;
             }
         }
 
-        return (uint)Fail();
+        Fail();
+        return 0;
     }
 
     public string ReadString(bool compact) => ReadNullableString(compact, nullable: false) ?? "";
@@ -71,7 +80,8 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         var length = compact ? ReadCompactLength() : ReadInt16();
         if (length < 0)
         {
-            return NullOr<string>(length, nullable);
+            ValidateNull(length, nullable);
+            return null;
         }
 
         var bytes = Take(length);
@@ -105,11 +115,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         var length = compact ? ReadCompactLength() : ReadInt32();
         if (length < 0)
         {
-            if (length != -1 || !nullable)
-            {
-                Fail();
-            }
-
+            ValidateNull(length, nullable);
             return null;
         }
 
@@ -129,23 +135,43 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         var length = compact ? ReadCompactLength() : ReadInt32();
         if (length < 0)
         {
-            return length == -1 && nullable ? -1 : Fail() - 1;
+            ValidateNull(length, nullable);
+            return NullLength;
         }
 
-        return length <= MaxElements && (long)length * minElementBytes <= Remaining ? length : Fail();
+        if (length > MaxElements || (long)length * minElementBytes > Remaining)
+        {
+            Fail();
+            return 0;
+        }
+
+        return length;
     }
 
-    public bool ReadIsNull() => ReadInt8() switch
+    public bool ReadIsNull()
     {
-        1 => false,
-        -1 => true,
-        _ => Fail() == 0,
-    };
+        switch (ReadInt8())
+        {
+            case 1:
+                return false;
+            case -1:
+                return true;
+            default:
+                Fail();
+                return true;
+        }
+    }
 
     public int ReadTagCount()
     {
         var count = ReadUnsignedVarint();
-        return count <= MaxTags ? (int)count : Fail();
+        if (count > MaxTags)
+        {
+            Fail();
+            return 0;
+        }
+
+        return (int)count;
     }
 
     /// <summary>Reads the tag and size of a tagged field; tags come in ascending order.</summary>
@@ -154,7 +180,8 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         var tag = ReadUnsignedVarint();
         var size = ReadUnsignedVarint();
         end = Position;
-        if (Failed || tag > int.MaxValue || (int)tag <= previous || size > Remaining)
+        var isValidTag = tag <= int.MaxValue && (int)tag > previous;
+        if (Failed || !isValidTag || size > Remaining)
         {
             Fail();
             return -1;
@@ -193,22 +220,19 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         }
     }
 
-    /// <summary>-1 for null, -2 for a length that no array can have.</summary>
+    /// <summary>The wire has the length plus one, so that 0 becomes <see cref="NullLength"/>.</summary>
     private int ReadCompactLength()
     {
         var length = ReadUnsignedVarint();
-        return Failed || length > int.MaxValue ? -2 : (int)length - 1;
+        return Failed || length > int.MaxValue ? InvalidLength : (int)length - 1;
     }
 
-    private T? NullOr<T>(int length, bool nullable)
-        where T : class
+    private void ValidateNull(int length, bool nullable)
     {
-        if (length != -1 || !nullable)
+        if (length != NullLength || !nullable)
         {
             Fail();
         }
-
-        return null;
     }
 
     private ReadOnlySpan<byte> Take(int bytes)
@@ -224,9 +248,5 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return taken;
     }
 
-    private int Fail()
-    {
-        Failed = true;
-        return 0;
-    }
+    private void Fail() => Failed = true;
 }

@@ -35,7 +35,8 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
     public void WriteUnsignedVarint(uint value)
     {
         Span<byte> bytes = stackalloc byte[MaxVarintBytes];
-        bytes[..EncodeVarint(value, bytes)].CopyTo(buffer.Reserve(VarintBytes(value)));
+        var length = EncodeVarint(value, bytes);
+        bytes[..length].CopyTo(buffer.Reserve(length));
     }
 
     public void WriteString(bool compact, bool nullable, string? value)

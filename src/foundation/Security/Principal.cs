@@ -30,7 +30,11 @@ public sealed record Principal(string Type, string Name)
     public static Principal User(string name) => new(UserType, name);
 
     /// <summary>Reads the text form. A text without a colon becomes a principal that no client has.</summary>
-    public static Principal Parse(string text) => text.IndexOf(':') is > 0 and var colon ? new(text[..colon], text[(colon + 1)..]) : new("", text);
+    public static Principal Parse(string text)
+    {
+        var colon = text.IndexOf(':');
+        return colon > 0 ? new(text[..colon], text[(colon + 1)..]) : new("", text);
+    }
 
     /// <summary>The same user as a member of these groups, and of no others.</summary>
     public Principal In(IEnumerable<string> groups) =>

@@ -11,19 +11,41 @@ public sealed record Requester(Principal Principal, string Host)
     /// The form that a node sends to another when it acts on this requester's behalf. The first slash ends the address, even if the name has slashes.
     /// </summary>
     /// <remarks>Groups come first, so that a node that does not know them refuses the login, and does not overlook a rule that denies.</remarks>
-    public override string ToString() => Principal.Groups.Count == 0
-        ? $"{Prefix}{Host}/{Principal}"
-        : $"{GroupsPrefix}{string.Join(',', Principal.Groups.Select(Uri.EscapeDataString))}/{Prefix}{Host}/{Principal}";
+    public override string ToString()
+    {
+        if (Principal.Groups.Count == 0)
+        {
+            return $"{Prefix}{Host}/{Principal}";
+        }
+
+        var groups = string.Join(',', Principal.Groups.Select(Uri.EscapeDataString));
+        return $"{GroupsPrefix}{groups}/{Prefix}{Host}/{Principal}";
+    }
 
     /// <summary>Parses a principal alone, or the result of <see cref="ToString"/>, which includes the address and the groups.</summary>
-    internal static (Principal Principal, string? Host) Parse(string text) =>
-        text.StartsWith(GroupsPrefix, StringComparison.Ordinal) && text[GroupsPrefix.Length..].Split('/', 2) is [var groups, var rest]
-            && ParseWithoutGroups(rest) is (var principal, { } host)
-            ? (principal.In(groups.Split(',').Select(Uri.UnescapeDataString)), host)
-            : ParseWithoutGroups(text);
+    internal static (Principal Principal, string? Host) Parse(string text)
+    {
+        if (text.StartsWith(GroupsPrefix, StringComparison.Ordinal)
+            && text[GroupsPrefix.Length..].Split('/', 2) is [var groups, var rest])
+        {
+            var (principal, host) = ParseWithoutGroups(rest);
+            if (host is not null)
+            {
+                return (principal.In(groups.Split(',').Select(Uri.UnescapeDataString)), host);
+            }
+        }
 
-    private static (Principal Principal, string? Host) ParseWithoutGroups(string text) =>
-        text.StartsWith(Prefix, StringComparison.Ordinal) && text[Prefix.Length..].Split('/', 2) is [var host, var principal]
-            ? (Principal.Parse(principal), host)
-            : (Principal.Parse(text), null);
+        return ParseWithoutGroups(text);
+    }
+
+    private static (Principal Principal, string? Host) ParseWithoutGroups(string text)
+    {
+        if (text.StartsWith(Prefix, StringComparison.Ordinal)
+            && text[Prefix.Length..].Split('/', 2) is [var host, var principal])
+        {
+            return (Principal.Parse(principal), host);
+        }
+
+        return (Principal.Parse(text), null);
+    }
 }

@@ -15,6 +15,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private const int MaxDepth = 100;
     private const string Pair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
     private const string Word = "[0-9A-Z_a-z]";
+    private const string AnyCharacter = @"[\s\S]";
+    private const string NoCharacter = @"[^\s\S]";
+    private const int MaxCodePoint = 0x10FFFF;
 
     private readonly bool _isJava = dialect == RegexDialect.Java;
     private readonly StringBuilder _result = new();
@@ -27,12 +30,26 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     /// <summary>The names by group number. Unnamed groups and the whole match have an empty name.</summary>
     public List<string> GroupNames { get; } = [""];
 
-    private string LineEnds => dialect == RegexDialect.Re2 || Has('d') ? @"\n" : _isJava ? @"\n\r\u0085\u2028\u2029" : @"\n\r\u2028\u2029";
+    private string LineEnds
+    {
+        get
+        {
+            if (dialect == RegexDialect.Re2 || Has('d'))
+            {
+                return @"\n";
+            }
+
+            return _isJava ? @"\n\r\u0085\u2028\u2029" : @"\n\r\u2028\u2029";
+        }
+    }
+
+    /// <summary>The line anchors of .NET know only the line feed.</summary>
+    private bool CanUseNativeAnchors => !isExact || LineEnds == @"\n";
 
     /// <exception cref="FormatException">The pattern is invalid.</exception>
     public string Translate()
     {
-        var atom = 0;
+        var atomStart = 0;
         while (HasMore())
         {
             var start = _result.Length;
@@ -40,7 +57,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             {
                 foreach (var character in Quoted())
                 {
-                    atom = _result.Length;
+                    atomStart = _result.Length;
                     _result.Append(character);
                 }
             }
@@ -50,17 +67,22 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             }
             else if (Take(")"))
             {
-                (atom, _flags) = _open.TryPop(out var group) ? group : throw Wrong("has a ) without a (");
+                if (!_open.TryPop(out var group))
+                {
+                    throw Wrong("has a ) without a (");
+                }
+
+                atomStart = group.Start;
+                _flags = group.Flags;
                 _result.Append(')');
             }
             else if (Quantifier() is { } quantifier)
             {
-                _ = _isJava && Take("+") ? _result.Insert(atom, "(?>").Append(quantifier).Append(')')
-                    : _result.Append(quantifier).Append(Take("?") ? "?" : "");
+                AppendQuantifier(quantifier, atomStart);
             }
             else
             {
-                atom = start;
+                atomStart = start;
                 _result.Append(Atom());
             }
         }
@@ -73,23 +95,95 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return _result.ToString();
     }
 
-    private string Atom() => Take("|") ? "|"
-        : Take(".") ? OneOf(Has('s') ? @"[\s\S]" : isExact ? $"[^{LineEnds}]" : @"[^\n]")
-        : Take("^") ? LineStart()
-        : Take("$") ? LineEnd(Has('m'))
-        : Take("[") ? Class(depth: 1)
-        : Character() is { } character ? Escaped(character)
-        : NamedClass() is var (name, isNegated) ? OneOf($"[{(isNegated ? "^" : "")}{Named(name, isNegated: false)}]")
-        : Escape();
+    private void AppendQuantifier(string quantifier, int atomStart)
+    {
+        if (_isJava && Take("+"))
+        {
+            // .NET has no possessive quantifiers. An atomic group means the same.
+            _result.Insert(atomStart, "(?>").Append(quantifier).Append(')');
+            return;
+        }
 
-    // In Java, no line starts at the end of the text, and no line starts or ends between \r and \n.
-    private string LineStart() => !Has('m') ? @"\A"
-        : $"(?:{(isExact && LineEnds != @"\n" ? $"(?<![^{LineEnds}])" + WholeLineEnd() : "(?m:^)")}{(_isJava ? @"(?!\z)" : "")})";
+        _result.Append(quantifier);
+        if (Take("?"))
+        {
+            _result.Append('?');
+        }
+    }
 
-    private string LineEnd(bool isOfAnyLine) => !isOfAnyLine && !_isJava ? @"\z"
-        : !isExact || LineEnds == @"\n" ? isOfAnyLine ? "(?m:$)" : @"\Z"
-        : $"(?:{(isOfAnyLine ? $"(?![^{LineEnds}])" : $@"(?=(?:\r\n|[{LineEnds}])?\z)")}{WholeLineEnd()})";
+    private string Atom()
+    {
+        if (Take("|"))
+        {
+            return "|";
+        }
 
+        if (Take("."))
+        {
+            var lineEnds = isExact ? LineEnds : @"\n";
+            var members = Has('s') ? AnyCharacter : $"[^{lineEnds}]";
+            return OneOf(members);
+        }
+
+        if (Take("^"))
+        {
+            return LineStart();
+        }
+
+        if (Take("$"))
+        {
+            return LineEnd(isOfAnyLine: Has('m'));
+        }
+
+        if (Take("["))
+        {
+            return Class(depth: 1);
+        }
+
+        if (Character() is { } character)
+        {
+            return Escaped(character);
+        }
+
+        if (NamedClass() is { } namedClass)
+        {
+            var negation = namedClass.IsNegated ? "^" : "";
+            return OneOf($"[{negation}{Named(namedClass.Name, isNegated: false)}]");
+        }
+
+        return Escape();
+    }
+
+    private string LineStart()
+    {
+        if (!Has('m'))
+        {
+            return @"\A";
+        }
+
+        var anchor = CanUseNativeAnchors ? "(?m:^)" : $"(?<![^{LineEnds}]){WholeLineEnd()}";
+        // In Java, no line starts at the end of the text.
+        var endGuard = _isJava ? @"(?!\z)" : "";
+        return $"(?:{anchor}{endGuard})";
+    }
+
+    private string LineEnd(bool isOfAnyLine)
+    {
+        if (!isOfAnyLine && !_isJava)
+        {
+            return @"\z";
+        }
+
+        if (CanUseNativeAnchors)
+        {
+            return isOfAnyLine ? "(?m:$)" : @"\Z";
+        }
+
+        var lookahead = isOfAnyLine ? $"(?![^{LineEnds}])" : $@"(?=(?:\r\n|[{LineEnds}])?\z)";
+        return $"(?:{lookahead}{WholeLineEnd()})";
+    }
+
+    // In Java, no line starts or ends between \r and \n.
     private string WholeLineEnd() => _isJava ? @"(?!(?<=\r)\n)" : "";
 
     /// <summary>Translates an escape that is neither a character nor a class. .NET judges those that are not listed here.</summary>
@@ -109,19 +203,39 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             case 'R':
                 return @"(?:\r\n|[\n-\r\u0085\u2028\u2029])";
             case 'k' when Take("<"):
-                return GroupNames.IndexOf(Until(">")) is > 0 and var named ? $@"\k<{named}>" : throw Wrong("refers to a group that is not there");
-            case >= '1' and <= '9':
-                // More digits belong to the number as long as there is such a group.
-                var group = letter - '0';
-                while (_at < pattern.Length && char.IsAsciiDigit(pattern[_at]) && (group * 10) + pattern[_at] - '0' < GroupNames.Count)
+                var group = GroupNames.IndexOf(Until(">"));
+                if (group <= 0)
                 {
-                    group = (group * 10) + pattern[_at++] - '0';
+                    throw Wrong("refers to a group that is not there");
                 }
 
                 return $@"\k<{group}>";
+            case >= '1' and <= '9':
+                return $@"\k<{ReadGroupNumber(letter)}>";
+            case 'E':
+                return "";
             default:
-                return letter == 'E' ? "" : $@"\{letter}";
+                return $@"\{letter}";
         }
+    }
+
+    /// <summary>More digits belong to the number as long as there is such a group.</summary>
+    private int ReadGroupNumber(char firstDigit)
+    {
+        var number = firstDigit - '0';
+        while (_at < pattern.Length && char.IsAsciiDigit(pattern[_at]))
+        {
+            var longerNumber = (number * 10) + pattern[_at] - '0';
+            if (longerNumber >= GroupNames.Count)
+            {
+                break;
+            }
+
+            number = longerNumber;
+            _at++;
+        }
+
+        return number;
     }
 
     /// <summary>Reads one character that means itself, or an escape for one. Null if another escape is next.</summary>
@@ -129,9 +243,14 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     {
         if (!Take(@"\"))
         {
-            var isPair = dialect != RegexDialect.JavaScript && char.IsSurrogatePair(pattern, _at);
-            _at += isPair ? 2 : 1;
-            return isPair ? char.ConvertToUtf32(pattern, _at - 2) : pattern[_at - 1];
+            if (dialect != RegexDialect.JavaScript && char.IsSurrogatePair(pattern, _at))
+            {
+                var codePoint = char.ConvertToUtf32(pattern, _at);
+                _at += 2;
+                return codePoint;
+            }
+
+            return pattern[_at++];
         }
 
         var start = _at - 1;
@@ -141,27 +260,58 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
 
         var letter = pattern[_at++];
-        int? character = letter switch
+        if (ReadEscapedCharacter(letter) is not { } character)
         {
-            'a' or 'e' or 'f' or 'n' or 'r' or 't' => "\a\e\f\n\r\t"["aefnrt".IndexOf(letter, StringComparison.Ordinal)],
-            'v' when !_isJava => '\v',
-            'c' when _at < pattern.Length => _isJava ? pattern[_at++] ^ 64 : pattern[_at++] % 32,
-            'x' => Hex(Take("{") ? Until("}") : Next(2)),
-            'u' => Hex(Next(4)),
-            '0' => Octal(0, _isJava ? 3 : 2),
-            >= '1' and <= '7' when dialect == RegexDialect.Re2 && _at < pattern.Length && pattern[_at] is >= '0' and <= '7' => Octal(letter - '0', 2),
-            _ => char.IsAsciiLetterOrDigit(letter) ? null : letter,
-        };
-        _at = character is null ? start : _at;
-        return _isJava && character is >= 0xD800 and <= 0xDBFF
-            && pattern.AsSpan(_at) is ['\\', 'u', 'd' or 'D', >= 'c' and <= 'f' or >= 'C' and <= 'F', ..]
-            ? char.ConvertToUtf32((char)character, (char)Hex(Next(6)[2..]))
-            : character;
+            _at = start;
+            return null;
+        }
+
+        var isHighSurrogate = character is >= 0xD800 and <= 0xDBFF;
+        if (_isJava && isHighSurrogate && IsLowSurrogateEscapeNext())
+        {
+            _at += @"\u".Length;
+            var lowSurrogate = (char)Hex(Next(4));
+            return char.ConvertToUtf32((char)character, lowSurrogate);
+        }
+
+        return character;
     }
+
+    /// <param name="letter">The character after the backslash, which has been read.</param>
+    private int? ReadEscapedCharacter(char letter) => letter switch
+    {
+        'a' => '\a',
+        'e' => '\e',
+        'f' => '\f',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' when !_isJava => '\v',
+        'c' when _at < pattern.Length => ReadControlCharacter(),
+        'x' => Hex(ReadEscapeArgument(lengthWithoutBraces: 2)),
+        'u' => Hex(Next(4)),
+        '0' => Octal(0, maxDigits: _isJava ? 3 : 2),
+        >= '1' and <= '7' when dialect == RegexDialect.Re2 && IsOctalDigitNext() => Octal(letter - '0', maxDigits: 2),
+        _ when char.IsAsciiLetterOrDigit(letter) => null,
+        _ => letter,
+    };
+
+    private int ReadControlCharacter()
+    {
+        var letter = pattern[_at++];
+        return _isJava ? letter ^ 64 : letter % 32;
+    }
+
+    private string ReadEscapeArgument(int lengthWithoutBraces) => Take("{") ? Until("}") : Next(lengthWithoutBraces);
+
+    private bool IsLowSurrogateEscapeNext() =>
+        pattern.AsSpan(_at) is ['\\', 'u', 'd' or 'D', >= 'c' and <= 'f' or >= 'C' and <= 'F', ..];
+
+    private bool IsOctalDigitNext() => _at < pattern.Length && pattern[_at] is >= '0' and <= '7';
 
     private int Hex(string digits)
     {
-        if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) || code > 0x10FFFF)
+        if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) || code > MaxCodePoint)
         {
             throw Wrong($"has no character with the code '{digits}'");
         }
@@ -171,9 +321,10 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
     private int Octal(int code, int maxDigits)
     {
-        for (; maxDigits > 0 && code < 32 && _at < pattern.Length && pattern[_at] is >= '0' and <= '7'; maxDigits--)
+        for (var digits = 0; digits < maxDigits && code * 8 <= byte.MaxValue && IsOctalDigitNext(); digits++)
         {
-            code = (code * 8) + pattern[_at++] - '0';
+            code = (code * 8) + pattern[_at] - '0';
+            _at++;
         }
 
         return code;
@@ -196,9 +347,11 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             's' => _isJava ? "Space" : $"{dialect}Space",
             'h' => "Horizontal",
             'v' => "Vertical",
-            _ => Take("{") ? Until("}") : Next(1),
+            _ => ReadEscapeArgument(lengthWithoutBraces: 1),
         };
-        return (name.TrimStart('^'), char.IsAsciiLetterUpper(letter) != name.StartsWith('^'));
+        // A capital letter and a caret each negate the class.
+        var isNegated = char.IsAsciiLetterUpper(letter) != name.StartsWith('^');
+        return (name.TrimStart('^'), isNegated);
     }
 
     /// <summary>Translates the start of a group, or a change of flags. Of the flags, .NET gets only whether to ignore case.</summary>
@@ -211,26 +364,68 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
 
         _open.Push((_result.Length, _flags));
-        if (Array.Find(["?=", "?!", "?>", "?<=", "?<!"], Take) is { } kind)
+        ReadOnlySpan<string> sharedKinds = ["?=", "?!", "?>", "?<=", "?<!"];
+        foreach (var kind in sharedKinds)
         {
-            return $"({kind}";
+            if (Take(kind))
+            {
+                return $"({kind}";
+            }
         }
 
-        if ((Take("?<") || Take("?P<") ? Until(">") : Take("?") ? null : "") is { } name)
+        if (Take("?<") || Take("?P<"))
         {
-            GroupNames.Add(_isJava && name.Length > 0 && GroupNames.Contains(name) ? throw Wrong($"has the group {name} twice") : name);
-            return "(";
+            return StartCapturingGroup(Until(">"));
         }
 
-        var isOn = true;
-        for (; _at < pattern.Length && "imsxduU-".Contains(pattern[_at], StringComparison.Ordinal); _at++)
+        if (!Take("?"))
         {
-            isOn &= pattern[_at] != '-';
-            _flags = string.Concat(isOn ? _flags.Union([pattern[_at]]) : _flags.Except([pattern[_at]]));
+            return StartCapturingGroup(name: "");
         }
 
-        var isAlone = Take(")") && _open.TryPop(out _);
-        return isAlone || Take(":") ? $"(?{(Has('i') ? "i" : "-i")}{pattern[_at - 1]}" : throw Wrong("has an unknown kind of group");
+        ReadFlags();
+        var caseFlag = Has('i') ? "i" : "-i";
+        if (Take(")"))
+        {
+            // Flags alone open no group, and hold for the rest of the enclosing one.
+            _open.Pop();
+            return $"(?{caseFlag})";
+        }
+
+        if (Take(":"))
+        {
+            return $"(?{caseFlag}:";
+        }
+
+        throw Wrong("has an unknown kind of group");
+    }
+
+    private string StartCapturingGroup(string name)
+    {
+        if (_isJava && name.Length > 0 && GroupNames.Contains(name))
+        {
+            throw Wrong($"has the group {name} twice");
+        }
+
+        GroupNames.Add(name);
+        return "(";
+    }
+
+    private void ReadFlags()
+    {
+        var turnsOn = true;
+        while (_at < pattern.Length && "imsxduU-".Contains(pattern[_at], StringComparison.Ordinal))
+        {
+            var flag = pattern[_at++];
+            if (flag == '-')
+            {
+                turnsOn = false;
+                continue;
+            }
+
+            var flags = turnsOn ? _flags.Union([flag]) : _flags.Except([flag]);
+            _flags = string.Concat(flags);
+        }
     }
 
     /// <returns>Null if no quantifier is next. Except in Java, braces without a number are plain characters.</returns>
@@ -242,9 +437,20 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             return rest[0] is '*' or '+' or '?' ? Next(1) : null;
         }
 
-        return rest is [_, >= '0' and <= '9', ..] && rest[1..].TrimStart("0123456789,") is ['}', ..] end && rest[..^end.Length].Count(',') < 2
-            ? Next(rest.Length - end.Length + 1)
-            : _isJava ? throw Wrong("has braces without a number") : null;
+        var afterBounds = rest[1..].TrimStart("0123456789,");
+        var bounds = rest[1..^afterBounds.Length];
+        var hasValidBounds = bounds is [>= '0' and <= '9', ..] && bounds.Count(',') < 2;
+        if (hasValidBounds && afterBounds is ['}', ..])
+        {
+            return Next(bounds.Length + "{}".Length);
+        }
+
+        if (_isJava)
+        {
+            throw Wrong("has braces without a number");
+        }
+
+        return null;
     }
 
     /// <summary>Translates a class, after its [, to an expression that matches one character. Intersections become lookaheads.</summary>
@@ -268,13 +474,28 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
             throw Wrong("has a [ without a ]");
         }
 
-        if (parts is [] or [['[', ..]])
+        if (parts.Count == 0)
         {
-            return OneOf(parts is [var only] ? only.Insert(1, isNegated ? "^" : "") : isNegated ? @"[\s\S]" : @"[^\s\S]");
+            return OneOf(isNegated ? AnyCharacter : NoCharacter);
         }
 
-        var all = $"{string.Concat(parts.Skip(1).Select(part => $"(?={part})"))}{(parts[0][0] == '[' ? OneOf(parts[0]) : parts[0])}";
-        return isNegated ? $"(?:(?!{all}){OneOf(@"[\s\S]")})" : $"(?:{all})";
+        var first = parts[0];
+        var isPlainClass = first[0] == '[';
+        if (parts.Count == 1 && isPlainClass)
+        {
+            var members = isNegated ? first.Insert(1, "^") : first;
+            return OneOf(members);
+        }
+
+        var lookaheads = string.Concat(parts.Skip(1).Select(part => $"(?={part})"));
+        var consumingPart = isPlainClass ? OneOf(first) : first;
+        var intersection = lookaheads + consumingPart;
+        if (isNegated)
+        {
+            return $"(?:(?!{intersection}){OneOf(AnyCharacter)})";
+        }
+
+        return $"(?:{intersection})";
     }
 
     /// <summary>Translates the members of a class up to its end, or up to the next intersection operator.</summary>
@@ -282,55 +503,121 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private string Members(int depth, bool isFirst)
     {
         var items = new StringBuilder();
-        var others = new List<string>();
+        var alternatives = new List<string>();
         // Except in JavaScript, a ] that comes first does not end the class.
-        for (isFirst &= dialect != RegexDialect.JavaScript; HasMore() && !(_isJava && IsNext("&&")) && (isFirst || !IsNext("]")); isFirst = false)
+        var isBracketLiteral = isFirst && dialect != RegexDialect.JavaScript;
+        while (HasMore() && !IsAtEndOfMembers(isBracketLiteral))
         {
+            isBracketLiteral = false;
             if (Take(@"\Q"))
             {
-                var quoted = Quoted().ToLookup(character => character[0] == '(');
-                items.AppendJoin("", quoted[false]);
-                others.AddRange(quoted[true]);
+                // A character above U+FFFF is translated to a group, which a class cannot hold.
+                var quoted = Quoted();
+                items.AppendJoin("", quoted.Where(character => character[0] != '('));
+                alternatives.AddRange(quoted.Where(character => character[0] == '('));
             }
             else if (_isJava && Take("["))
             {
-                others.Add(Class(depth + 1));
+                alternatives.Add(Class(depth + 1));
             }
-            else if (dialect == RegexDialect.Re2 && IsNext("[:") && pattern.IndexOf(":]", _at + 2, StringComparison.Ordinal) > 0)
+            else if (dialect == RegexDialect.Re2 && IsPosixClassNext())
             {
                 _at += 2;
-                items.Append(Take("^") ? Named(Until(":]"), isNegated: true) : Named(Until(":]"), isNegated: false));
+                var isNegated = Take("^");
+                items.Append(Named(Until(":]"), isNegated));
             }
-            else if ((Take(@"\b") ? '\b' : Character()) is { } first)
+            else if (ReadClassCharacter() is { } first)
             {
                 var last = RangeEnd() ?? first;
-                items.Append(first <= char.MaxValue ? $"{Escaped(first)}-{Escaped(Math.Min(last, char.MaxValue))}" : "");
-                others.AddRange(last < first ? throw Wrong("has a range in reverse order")
-                    : last > char.MaxValue ? [Supplementary(Math.Max(first, char.MaxValue + 1), last)] : []);
+                AddRange(first, last, items, alternatives);
+            }
+            else if (NamedClass() is { } namedClass)
+            {
+                items.Append(Named(namedClass.Name, namedClass.IsNegated));
             }
             else
             {
-                items.Append(NamedClass() is var (name, isNegated) ? Named(name, isNegated) : throw Wrong($"has {Next(2)} in a class"));
+                throw Wrong($"has {Next(2)} in a class");
             }
         }
 
-        return others.Count == 0 ? $"[{items}]" : $"(?:{string.Join('|', others)}{(items.Length > 0 ? $"|{OneOf($"[{items}]")}" : "")})";
+        if (alternatives.Count == 0)
+        {
+            return $"[{items}]";
+        }
+
+        if (items.Length > 0)
+        {
+            alternatives.Add(OneOf($"[{items}]"));
+        }
+
+        return $"(?:{string.Join('|', alternatives)})";
+    }
+
+    private bool IsAtEndOfMembers(bool isBracketLiteral)
+    {
+        var isIntersection = _isJava && IsNext("&&");
+        var isClassEnd = !isBracketLiteral && IsNext("]");
+        return isIntersection || isClassEnd;
+    }
+
+    private bool IsPosixClassNext() => IsNext("[:") && pattern.IndexOf(":]", _at + 2, StringComparison.Ordinal) > 0;
+
+    /// <summary>In a class, <c>\b</c> is a backspace.</summary>
+    private int? ReadClassCharacter() => Take(@"\b") ? '\b' : Character();
+
+    /// <summary>Adds the characters up to U+FFFF to the items of a class, and the rest as an alternative.</summary>
+    private void AddRange(int first, int last, StringBuilder items, List<string> alternatives)
+    {
+        if (last < first)
+        {
+            throw Wrong("has a range in reverse order");
+        }
+
+        if (first <= char.MaxValue)
+        {
+            items.Append(Escaped(first)).Append('-').Append(Escaped(Math.Min(last, char.MaxValue)));
+        }
+
+        if (last > char.MaxValue)
+        {
+            alternatives.Add(Supplementary(Math.Max(first, char.MaxValue + 1), last));
+        }
     }
 
     /// <returns>Null if no range follows. A hyphen before the end of the class, or before another class, is a plain character.</returns>
     private int? RangeEnd()
     {
         var start = _at;
-        var last = Take("-") && HasMore() && !IsNext("]") && !(_isJava && IsNext("[")) ? Character() : null;
-        _at = last is null ? start : _at;
-        return last;
+        if (Take("-") && HasMore())
+        {
+            var isNestedClassNext = _isJava && IsNext("[");
+            if (!IsNext("]") && !isNestedClassNext && Character() is { } last)
+            {
+                return last;
+            }
+        }
+
+        _at = start;
+        return null;
     }
 
     /// <summary>Makes a class of .NET that includes surrogates, such as <c>[^a]</c>, match a surrogate pair as one character.</summary>
-    private string OneOf(string members) => !isExact || dialect == RegexDialect.JavaScript || !Regex.IsMatch("\uD83D", members) ? members
-        // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine lacks.
-        : _isJava ? $@"(?>{Pair}|{members}(?<!{Pair}))"
-        : $@"(?:{Pair}|{members[..^1]}-[\uD800-\uDFFF]])";
+    private string OneOf(string members)
+    {
+        if (!isExact || dialect == RegexDialect.JavaScript || !Regex.IsMatch("\uD83D", members))
+        {
+            return members;
+        }
+
+        if (_isJava)
+        {
+            // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine lacks.
+            return $@"(?>{Pair}|{members}(?<!{Pair}))";
+        }
+
+        return $@"(?:{Pair}|{members[..^1]}-[\uD800-\uDFFF]])";
+    }
 
     private List<string> Quoted()
     {
@@ -339,12 +626,20 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return [.. quoted.EnumerateRunes().Select(rune => Escaped(rune.Value))];
     }
 
-    /// <summary>Whether the pattern goes on, after the spaces and comments that the flag x allows.</summary>
+    /// <summary>Skips the spaces and comments that the flag x allows. False at the end of the pattern.</summary>
     private bool HasMore()
     {
         while (Has('x') && _at < pattern.Length && pattern[_at] is ' ' or (>= '\t' and <= '\r') or '#')
         {
-            _at = pattern[_at] != '#' ? _at + 1 : pattern.IndexOf('\n', _at) is >= 0 and var end ? end : pattern.Length;
+            if (pattern[_at] == '#')
+            {
+                var lineEnd = pattern.IndexOf('\n', _at);
+                _at = lineEnd >= 0 ? lineEnd : pattern.Length;
+            }
+            else
+            {
+                _at++;
+            }
         }
 
         return _at < pattern.Length;
@@ -356,14 +651,19 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
     private bool Take(string text)
     {
-        var isNext = IsNext(text);
-        _at += isNext ? text.Length : 0;
-        return isNext;
+        if (!IsNext(text))
+        {
+            return false;
+        }
+
+        _at += text.Length;
+        return true;
     }
 
     private string Next(int length)
     {
-        if ((_at += length) > pattern.Length)
+        _at += length;
+        if (_at > pattern.Length)
         {
             throw Wrong("ends too early");
         }
@@ -371,10 +671,19 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return pattern.Substring(_at - length, length);
     }
 
-    /// <summary>Returns the text up to a sign, and skips that sign.</summary>
-    private string Until(string sign) => pattern.IndexOf(sign, _at, StringComparison.Ordinal) is >= 0 and var end
-        ? Next(end - _at + sign.Length)[..^sign.Length]
-        : throw Wrong($"lacks a {sign}");
+    /// <summary>Returns the text up to a delimiter, and skips the delimiter.</summary>
+    private string Until(string delimiter)
+    {
+        var end = pattern.IndexOf(delimiter, _at, StringComparison.Ordinal);
+        if (end < 0)
+        {
+            throw Wrong($"lacks a {delimiter}");
+        }
+
+        var text = pattern[_at..end];
+        _at = end + delimiter.Length;
+        return text;
+    }
 
     private FormatException Wrong(string problem) => new($"The pattern {pattern} {problem}.");
 }

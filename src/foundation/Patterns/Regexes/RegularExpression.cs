@@ -48,8 +48,16 @@ public sealed class RegularExpression
     public bool IsLinear => _plain.Options.HasFlag(RegexOptions.NonBacktracking);
 
     /// <summary>In RE2, whose texts are UTF-8, half of a surrogate pair counts as the replacement character.</summary>
-    public bool IsMatch(string text) =>
-        For(text).IsMatch(_dialect == RegexDialect.Re2 && HasSurrogates(text) ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) : text);
+    public bool IsMatch(string text)
+    {
+        var regex = For(text);
+        if (_dialect == RegexDialect.Re2 && HasSurrogates(text))
+        {
+            text = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
+        }
+
+        return regex.IsMatch(text);
+    }
 
     /// <summary>All matches in the text that do not overlap, from the left.</summary>
     public IEnumerable<Match> Matches(string text) => For(text).Matches(text);
@@ -71,12 +79,22 @@ public sealed class RegularExpression
         var result = new StringBuilder();
         for (var i = 0; i < replacement.Length; i++)
         {
-            _ = replacement[i] switch
+            switch (replacement[i])
             {
-                '\\' => result.Append(++i < replacement.Length ? replacement[i] : throw new FormatException("A replacement ends with a backslash.")),
-                '$' => result.Append(match.Groups[GroupAt(replacement, ref i)].ValueSpan),
-                var character => result.Append(character),
-            };
+                case '\\' when i + 1 == replacement.Length:
+                    throw new FormatException("A replacement ends with a backslash.");
+                case '\\':
+                    i++;
+                    result.Append(replacement[i]);
+                    break;
+                case '$':
+                    var group = GroupAt(replacement, ref i);
+                    result.Append(match.Groups[group].ValueSpan);
+                    break;
+                default:
+                    result.Append(replacement[i]);
+                    break;
+            }
         }
 
         return result.ToString();
@@ -84,20 +102,39 @@ public sealed class RegularExpression
 
     private static bool HasSurrogates(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF');
 
-    /// <summary>The exact translation is slower, and gives other results than the plain one only for texts with these characters.</summary>
     private Regex For(string text)
     {
+        if (!NeedsExactTranslation(text))
+        {
+            return _plain;
+        }
+
+        _exact ??= Compile(isExact: true, out _);
+        return _exact;
+    }
+
+    /// <summary>The exact translation is slower, and gives other results only for texts with these characters.</summary>
+    private bool NeedsExactTranslation(string text)
+    {
         var span = text.AsSpan();
-        var needsExact = span.ContainsAnyExceptInRange(' ', '~') && (_dialect == RegexDialect.Java
-            ? span.ContainsAny("\r\u0085\u2028\u2029") || HasSurrogates(text)
-            : !Ascii.IsValid(span) || (_dialect == RegexDialect.JavaScript && span.Contains('\r')));
-        return needsExact ? _exact ??= Compile(isExact: true, out _) : _plain;
+        if (!span.ContainsAnyExceptInRange(' ', '~'))
+        {
+            return false;
+        }
+
+        return _dialect switch
+        {
+            RegexDialect.Java => span.ContainsAny("\r\u0085\u2028\u2029") || HasSurrogates(text),
+            RegexDialect.JavaScript => !Ascii.IsValid(span) || span.Contains('\r'),
+            _ => !Ascii.IsValid(span),
+        };
     }
 
     private Regex Compile(bool isExact, out List<string> groups)
     {
         var translator = new RegexTranslator(_pattern, _dialect, isExact);
-        var text = _isWhole ? $@"\A(?:{translator.Translate()})\z" : translator.Translate();
+        var translation = translator.Translate();
+        var text = _isWhole ? $@"\A(?:{translation})\z" : translation;
         groups = translator.GroupNames;
         try
         {
@@ -116,26 +153,42 @@ public sealed class RegularExpression
         }
     }
 
-    /// <param name="at">On entry, the index of the $; on return, the index of the last character of the group reference.</param>
-    private int GroupAt(string with, ref int at)
+    /// <param name="position">On entry, the index of the $; on return, the index of the last character of the group reference.</param>
+    private int GroupAt(string replacement, ref int position)
     {
-        if (at + 1 < with.Length && with[at + 1] == '{' && with.IndexOf('}', at) is > 0 and var end)
+        var startsName = position + 1 < replacement.Length && replacement[position + 1] == '{';
+        var end = startsName ? replacement.IndexOf('}', position) : -1;
+        if (end > 0)
         {
-            var name = with[(at + 2)..end];
-            at = end;
-            return _groups.IndexOf(name) is > 0 and var named ? named : throw new FormatException($"There is no group {{{name}}}.");
+            var name = replacement[(position + 2)..end];
+            position = end;
+            var namedGroup = _groups.IndexOf(name);
+            if (namedGroup <= 0)
+            {
+                throw new FormatException($"There is no group {{{name}}}.");
+            }
+
+            return namedGroup;
         }
 
-        if (at + 1 >= with.Length || !char.IsAsciiDigit(with[at + 1]))
+        if (position + 1 >= replacement.Length || !char.IsAsciiDigit(replacement[position + 1]))
         {
             throw new FormatException("A $ in a replacement needs the number or {name} of a group behind it, or a backslash before it.");
         }
 
-        var group = with[++at] - '0';
+        position++;
+        var group = replacement[position] - '0';
         // More digits belong to the number as long as there is such a group.
-        while (at + 1 < with.Length && char.IsAsciiDigit(with[at + 1]) && (group * 10) + with[at + 1] - '0' <= Groups)
+        while (position + 1 < replacement.Length && char.IsAsciiDigit(replacement[position + 1]))
         {
-            group = (group * 10) + with[++at] - '0';
+            var longerNumber = (group * 10) + replacement[position + 1] - '0';
+            if (longerNumber > Groups)
+            {
+                break;
+            }
+
+            group = longerNumber;
+            position++;
         }
 
         if (group > Groups)

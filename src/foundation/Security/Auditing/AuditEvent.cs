@@ -40,9 +40,15 @@ public abstract record AuditEvent(DateTimeOffset Time, string Method, string Hos
         public string Reason { get; } = Short(Reason)!;
     }
 
-    private static IReadOnlyList<string> Few(IReadOnlyList<string> names) => names.Count <= MaxNames
-        ? [.. names.Select(name => Short(name)!)]
-        : [.. names.Take(MaxNames).Select(name => Short(name)!), $"and {names.Count - MaxNames} more"];
+    private static IReadOnlyList<string> Few(IReadOnlyList<string> names)
+    {
+        if (names.Count <= MaxNames)
+        {
+            return [.. names.Select(name => Short(name)!)];
+        }
+
+        return [.. names.Take(MaxNames).Select(name => Short(name)!), $"and {names.Count - MaxNames} more"];
+    }
 
     private static string? Short(string? text) => text?.Length > MaxLength ? text[..MaxLength] + "…" : text;
 }

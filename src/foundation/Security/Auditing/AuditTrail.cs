@@ -46,12 +46,19 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
             return false;
         }
 
+        var isAuditTopic = resource.Type == ResourceType.Topic && resource.Name == topic;
+        if (!isAuditTopic)
+        {
+            return true;
+        }
+
         // Writing and reading the audit topic is not audited. Rejections are, and so is anything else that a client does as the writer principal.
-        var isOwn = resource.Type == ResourceType.Topic && resource.Name == topic
-            && (principal == Writer
-                ? operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs
-                : isGranted && (operation is Operation.Write or Operation.Describe or Operation.Read));
-        return !isOwn;
+        if (principal == Writer)
+        {
+            return operation is not (Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs);
+        }
+
+        return !isGranted || operation is not (Operation.Write or Operation.Describe or Operation.Read);
     }
 
     /// <summary>Queues a decision that <see cref="Wants"/> accepted, or a failed login.</summary>
@@ -59,7 +66,8 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     {
         // Rejections may fill only half of the queue, because one request can cause thousands. The rest is kept for granted operations.
         var isRejection = happened is not AuditEvent.Decision { IsGranted: true };
-        if ((isRejection && _waiting.Reader.Count >= MaxWaiting / 2) || !_waiting.Writer.TryWrite(happened))
+        var exceedsRejectionLimit = isRejection && _waiting.Reader.Count >= MaxWaiting / 2;
+        if (exceedsRejectionLimit || !_waiting.Writer.TryWrite(happened))
         {
             Drop(1);
         }

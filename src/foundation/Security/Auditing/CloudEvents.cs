@@ -27,11 +27,12 @@ public sealed class CloudEvents(string clusterId)
         using (var json = new Utf8JsonWriter(stream, Readable))
         {
             var subject = happened is AuditEvent.Decision { Resource: var resource } ? NameOf(resource) : _source;
+            var type = happened is AuditEvent.Decision ? "authorization" : "authentication";
             json.WriteStartObject();
             json.WriteString("specversion", "1.0");
             json.WriteString("id", Guid.NewGuid());
             json.WriteString("source", _source);
-            json.WriteString("type", TypePrefix + (happened is AuditEvent.Decision ? "authorization" : "authentication"));
+            json.WriteString("type", TypePrefix + type);
             json.WriteString("subject", subject);
             json.WriteString("time", happened.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
             json.WriteString("datacontenttype", "application/json");
@@ -41,11 +42,11 @@ public sealed class CloudEvents(string clusterId)
             json.WriteString("resourceName", subject);
             if (happened is AuditEvent.Decision decision)
             {
-                Write(json, decision);
+                WriteDecision(json, decision);
             }
             else if (happened is AuditEvent.FailedLogin login)
             {
-                Write(json, login);
+                WriteFailedLogin(json, login);
             }
 
             json.WriteStartObject("requestMetadata");
@@ -67,7 +68,7 @@ public sealed class CloudEvents(string clusterId)
         return stream.ToArray();
     }
 
-    private static void Write(Utf8JsonWriter json, AuditEvent.Decision decision)
+    private static void WriteDecision(Utf8JsonWriter json, AuditEvent.Decision decision)
     {
         json.WriteStartObject("authenticationInfo");
         json.WriteString("principal", decision.Principal.ToString());
@@ -109,7 +110,7 @@ public sealed class CloudEvents(string clusterId)
         json.WriteEndObject();
     }
 
-    private static void Write(Utf8JsonWriter json, AuditEvent.FailedLogin login)
+    private static void WriteFailedLogin(Utf8JsonWriter json, AuditEvent.FailedLogin login)
     {
         json.WriteStartObject("authenticationInfo");
         json.WriteStartObject("metadata");

@@ -3,6 +3,7 @@ namespace Milena.Security.Authentication;
 /// <summary>The rejections that all mechanisms share. Their texts for the client reveal nothing about users.</summary>
 internal static class AuthenticationErrors
 {
+    private const int MaxLoggedNameLength = 100;
     private const string TooOld = "librdkafka is too old for SCRAM: update it to 2.6.1 or later, or use sasl.mechanism=PLAIN";
 
     public static ExchangeStep AfterTheEnd { get; } =
@@ -23,13 +24,16 @@ internal static class AuthenticationErrors
     /// <summary>Shortens a name from a client and replaces control characters, so that it is safe in a log line.</summary>
     public static string Shown(string name)
     {
-        var start = name.Length <= 100 ? name : name[..100] + "…";
-        return string.Create(start.Length, start, (shown, text) =>
+        var truncated = name.Length <= MaxLoggedNameLength ? name : name[..MaxLoggedNameLength] + "…";
+        return string.Create(truncated.Length, truncated, (sanitized, text) =>
         {
-            for (var i = 0; i < shown.Length; i++)
+            for (var i = 0; i < sanitized.Length; i++)
             {
-                shown[i] = char.IsControl(text[i]) || char.IsSurrogate(text[i]) || text[i] is '\u2028' or '\u2029' ? '?' : text[i];
+                sanitized[i] = IsUnsafeInLog(text[i]) ? '?' : text[i];
             }
         });
     }
+
+    private static bool IsUnsafeInLog(char character) =>
+        char.IsControl(character) || char.IsSurrogate(character) || character is '\u2028' or '\u2029';
 }

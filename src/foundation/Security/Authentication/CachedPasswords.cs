@@ -19,18 +19,19 @@ public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> 
     private const int MaxUsers = 10_000;
 
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
-    private readonly ConcurrentDictionary<string, Right> _right = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, VerifiedPassword> _cache = new(StringComparer.Ordinal);
 
     /// <param name="Digest">An HMAC of the password, with a key that only this object has.</param>
-    private sealed record Right(byte[] Digest, object? Credential, long At);
+    private sealed record VerifiedPassword(byte[] Digest, object? Credential, long VerifiedAt);
 
     public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
         // Read the credential first: if it changes during the check, the cached entry does not match at the next call.
         var credential = credentialOf(user);
         var digest = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
-        if (_right.TryGetValue(user, out var known) && ReferenceEquals(known.Credential, credential) && time.GetElapsedTime(known.At) < MaxAge
-            && CryptographicOperations.FixedTimeEquals(known.Digest, digest))
+        if (_cache.TryGetValue(user, out var cached)
+            && IsCurrent(cached, credential)
+            && CryptographicOperations.FixedTimeEquals(cached.Digest, digest))
         {
             return true;
         }
@@ -40,12 +41,15 @@ public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> 
             return false;
         }
 
-        if (_right.Count >= MaxUsers)
+        if (_cache.Count >= MaxUsers)
         {
-            _right.Clear();
+            _cache.Clear();
         }
 
-        _right[user] = new Right(digest, credential, time.GetTimestamp());
+        _cache[user] = new VerifiedPassword(digest, credential, time.GetTimestamp());
         return true;
     }
+
+    private bool IsCurrent(VerifiedPassword cached, object? credential) =>
+        ReferenceEquals(cached.Credential, credential) && time.GetElapsedTime(cached.VerifiedAt) < MaxAge;
 }

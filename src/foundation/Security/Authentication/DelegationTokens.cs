@@ -27,12 +27,17 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
     internal ScramCredential CredentialOf(ScramHash hash, string id) => ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
 
     /// <summary>Called for a client that has proved that it knows the token's secret.</summary>
-    internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last) =>
-        await find(id).ConfigureAwait(false) is { } token && token.ExpiryMs > time.GetUtcNow().ToUnixTimeMilliseconds()
-            ? new ExchangeStep.Accepted(Principal.Parse(token.Owner), last, DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryMs))
-            {
-                IsDelegated = true,
-            }
-            : new ExchangeStep.Rejected(
-                $"its delegation token '{AuthenticationErrors.Shown(id)}' has expired", "Authentication failed: the delegation token has expired.");
+    internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last)
+    {
+        var token = await find(id).ConfigureAwait(false);
+        if (token is null || token.ExpiryMs <= time.GetUtcNow().ToUnixTimeMilliseconds())
+        {
+            return new ExchangeStep.Rejected(
+                $"its delegation token '{AuthenticationErrors.Shown(id)}' has expired",
+                "Authentication failed: the delegation token has expired.");
+        }
+
+        var validUntil = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryMs);
+        return new ExchangeStep.Accepted(Principal.Parse(token.Owner), last, validUntil) { IsDelegated = true };
+    }
 }

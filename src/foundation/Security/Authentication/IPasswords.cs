@@ -16,19 +16,25 @@ public interface IPasswords
 /// </summary>
 public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPasswords
 {
-    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
-        await first.VerifyAsync(user, password, cancellation).ConfigureAwait(false)
-        | await second.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    {
+        var isAcceptedByFirst = await first.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        var isAcceptedBySecond = await second.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        return isAcceptedByFirst || isAcceptedBySecond;
+    }
 }
 
 /// <summary>
 /// Asks a directory for all names that the cluster does not have itself. So no account of the directory takes the place of a broker or an
-/// administrator, their passwords never reach the directory, and they log in while it is away.
+/// administrator, their passwords never reach the directory, and they can log in while it is down.
 /// </summary>
 public sealed class OwnOrDirectoryPasswords(Func<string, bool> isOwn, IPasswords own, IPasswords directory) : IPasswords
 {
-    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
-        (isOwn(user) ? own : directory).VerifyAsync(user, password, cancellation);
+    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    {
+        var source = isOwn(user) ? own : directory;
+        return source.VerifyAsync(user, password, cancellation);
+    }
 }
 
 /// <summary>Users and passwords from the node's own configuration.</summary>
@@ -44,8 +50,8 @@ public sealed class ConfiguredPasswords : IPasswords
     public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
         // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user exists.
-        var known = _digests.TryGetValue(user, out var expected);
-        return new(CryptographicOperations.FixedTimeEquals(Digest(password), expected ?? _nobody) && known);
+        var userExists = _digests.TryGetValue(user, out var expected);
+        return new(CryptographicOperations.FixedTimeEquals(Digest(password), expected ?? _nobody) && userExists);
     }
 
     private byte[] Digest(string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));

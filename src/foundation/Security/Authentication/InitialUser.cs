@@ -21,10 +21,9 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
 
         var values = Values(inner);
         var iterations = ScramCredential.MinIterations;
-        if (values.Remove("iterations", out var count) && (!int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out iterations)
-            || iterations is < ScramCredential.MinIterations or > ScramCredential.MaxIterations))
+        if (values.Remove("iterations", out var iterationsText))
         {
-            throw new FormatException($"The iterations of a first user are from {ScramCredential.MinIterations} to {ScramCredential.MaxIterations}.");
+            iterations = ParseIterations(iterationsText);
         }
 
         var salt = values.Remove("salt", out var saltText) ? Decode("salt", saltText) : null;
@@ -34,27 +33,40 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         }
 
         var hasPassword = values.Remove("password", out var password);
-        if (hasPassword == values.Remove("saltedpassword", out var salted)
-            || (salted is not null && salt is null)
-            || password is ""
-            || values.Count > 0)
+        var hasSaltedPassword = values.Remove("saltedpassword", out var saltedText);
+        var isPasswordForm = hasPassword && !hasSaltedPassword && password is not "";
+        var isSaltedForm = hasSaltedPassword && !hasPassword && salt is not null;
+        var hasUnknownKeys = values.Count > 0;
+        if (!(isPasswordForm || isSaltedForm) || hasUnknownKeys)
         {
             throw new FormatException(
                 $"A first user has either a password, or a saltedpassword with its salt, and nothing but name, salt and iterations beside: {Form}.");
         }
 
-        if (salted is not null && Decode("saltedpassword", salted).Length != hash.Length())
+        var saltedPassword = saltedText is null ? null : Decode("saltedpassword", saltedText);
+        if (saltedPassword is not null && saltedPassword.Length != hash.Length())
         {
             throw new FormatException($"A salted password for {hash.MechanismName()} has {hash.Length()} bytes.");
         }
 
-        return new InitialUser(name, hash, salt is null
-            ? ScramCredential.Of(hash, password!, iterations)
-            : ScramCredential.Of(
-                hash,
-                salt,
-                salted is null ? ScramCredential.SaltedPassword(hash, password!, salt, iterations) : Decode("saltedpassword", salted),
-                iterations));
+        if (salt is null)
+        {
+            return new InitialUser(name, hash, ScramCredential.Of(hash, password!, iterations));
+        }
+
+        saltedPassword ??= ScramCredential.SaltedPassword(hash, password!, salt, iterations);
+        return new InitialUser(name, hash, ScramCredential.Of(hash, salt, saltedPassword, iterations));
+    }
+
+    private static int ParseIterations(string text)
+    {
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
+            || iterations is < ScramCredential.MinIterations or > ScramCredential.MaxIterations)
+        {
+            throw new FormatException($"The iterations of a first user are from {ScramCredential.MinIterations} to {ScramCredential.MaxIterations}.");
+        }
+
+        return iterations;
     }
 
     private static Dictionary<string, string> Values(string text)
@@ -63,16 +75,17 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         var position = 0;
         while (position < text.Length)
         {
-            var equals = text.IndexOf('=', position);
-            if (equals < 0)
+            var equalsIndex = text.IndexOf('=', position);
+            if (equalsIndex < 0)
             {
                 throw new FormatException($"Between the brackets of a first user stand pairs with = and commas between: {Form}.");
             }
 
-            var key = text[position..equals].Trim();
-            var isQuoted = equals + 1 < text.Length && text[equals + 1] == '"';
-            var start = isQuoted ? equals + 2 : equals + 1;
-            var end = text.IndexOf(isQuoted ? '"' : ',', start);
+            var key = text[position..equalsIndex].Trim();
+            var isQuoted = equalsIndex + 1 < text.Length && text[equalsIndex + 1] == '"';
+            var start = isQuoted ? equalsIndex + 2 : equalsIndex + 1;
+            var terminator = isQuoted ? '"' : ',';
+            var end = text.IndexOf(terminator, start);
             if (end < 0)
             {
                 if (isQuoted)
@@ -88,10 +101,13 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
                 throw new FormatException($"A first user has {key} twice.");
             }
 
-            position = end + (isQuoted ? 1 : 0);
-            position += position < text.Length && text[position] == ',' ? 1
-                : position < text.Length ? throw new FormatException("Behind a quoted value of a first user stands a comma, or nothing.")
-                : 0;
+            var separatorIndex = isQuoted ? end + 1 : end;
+            if (separatorIndex < text.Length && text[separatorIndex] != ',')
+            {
+                throw new FormatException("Behind a quoted value of a first user stands a comma, or nothing.");
+            }
+
+            position = separatorIndex + 1;
         }
 
         return values;

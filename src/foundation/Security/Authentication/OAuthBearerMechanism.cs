@@ -7,6 +7,7 @@ namespace Milena.Security.Authentication;
 public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 {
     private const char Separator = '\u0001';
+    private const string AuthPrefix = "auth=";
     private const string Scheme = "Bearer ";
 
     public string Name => "OAUTHBEARER";
@@ -28,19 +29,30 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 
         var text = Encoding.ASCII.GetString(message);
         if (text.Split(Separator) is not [var header, .. var pairs, "", ""]
-            || header.Split(',') is not ["n", var name, ""]
-            || (name.Length > 0 && !ScramText.TryName(name, "a=", out actAs)))
+            || header.Split(',') is not ["n", var name, ""])
         {
             return false;
         }
 
-        var auth = pairs.Where(pair => pair.StartsWith("auth=", StringComparison.Ordinal)).ToList();
-        if (auth.Count != 1 || !auth[0].AsSpan(5).StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) || pairs.Any(pair => pair.IndexOf('=') < 1))
+        if (name.Length > 0 && !ScramText.TryName(name, "a=", out actAs))
         {
             return false;
         }
 
-        token = auth[0][(5 + Scheme.Length)..].Trim();
+        var authPairs = pairs.Where(pair => pair.StartsWith(AuthPrefix, StringComparison.Ordinal)).ToList();
+        var hasPairWithoutKey = pairs.Any(pair => pair.IndexOf('=') < 1);
+        if (authPairs.Count != 1 || hasPairWithoutKey)
+        {
+            return false;
+        }
+
+        var authorization = authPairs[0].AsSpan(AuthPrefix.Length);
+        if (!authorization.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase))
+        {
+            return false;
+        }
+
+        token = authorization[Scheme.Length..].Trim().ToString();
         return token.Length > 0;
     }
 
@@ -62,10 +74,17 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
             }
 
             var result = await tokens.ValidateAsync(token, cancellation).ConfigureAwait(false);
-            return result.Principal is not { } principal
-                ? new ExchangeStep.Rejected($"its token is not accepted: {result.Wrong}", $"Authentication failed: {result.Wrong}.")
-                : actAs is not null && actAs != principal.Name ? AuthenticationErrors.ActsAsAnother(principal.Name, actAs)
-                : new ExchangeStep.Accepted(principal, ValidUntil: result.ValidUntil);
+            if (result.Principal is not { } principal)
+            {
+                return new ExchangeStep.Rejected($"its token is not accepted: {result.Wrong}", $"Authentication failed: {result.Wrong}.");
+            }
+
+            if (actAs is not null && actAs != principal.Name)
+            {
+                return AuthenticationErrors.ActsAsAnother(principal.Name, actAs);
+            }
+
+            return new ExchangeStep.Accepted(principal, ValidUntil: result.ValidUntil);
         }
     }
 }

@@ -15,11 +15,18 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
     /// <summary>Reads <c>[name to act as] NUL name NUL password</c>.</summary>
     private static bool TryRead(ReadOnlySpan<byte> message, out string actAs, out string user, out string password)
     {
-        actAs = user = password = "";
+        actAs = "";
+        user = "";
+        password = "";
+        if (message.Length > LoginLimits.MessageBytes)
+        {
+            return false;
+        }
+
         string[] parts;
         try
         {
-            parts = message.Length <= LoginLimits.MessageBytes ? Strict.GetString(message).Split('\0', 4) : [];
+            parts = Strict.GetString(message).Split('\0', 4);
         }
         catch (DecoderFallbackException)
         {
@@ -31,7 +38,9 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
             return false;
         }
 
-        (actAs, user, password) = (parts[0], parts[1], parts[2]);
+        actAs = parts[0];
+        user = parts[1];
+        password = parts[2];
         return user.Length > 0 && password.Length > 0;
     }
 
@@ -57,9 +66,12 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
                 return AuthenticationErrors.ActsAsAnother(user, actAs);
             }
 
-            return await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false)
-                ? services.Accept(user, actAs, origin)
-                : AuthenticationErrors.WrongCredentials(user);
+            if (!await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false))
+            {
+                return AuthenticationErrors.WrongCredentials(user);
+            }
+
+            return services.Accept(user, actAs, origin);
         }
     }
 }

@@ -32,14 +32,18 @@ public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<b
         Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash.Algorithm(), hash.Length());
 
     /// <summary>Whether a password is the one that the credential was made of.</summary>
-    public bool IsOf(ScramHash hash, string password) => CryptographicOperations.FixedTimeEquals(
-        hash.Digest(hash.Hmac(SaltedPassword(hash, password, Salt.Span, Iterations), "Client Key"u8)), StoredKey.Span);
+    public bool IsOf(ScramHash hash, string password)
+    {
+        var saltedPassword = SaltedPassword(hash, password, Salt.Span, Iterations);
+        var clientKey = hash.Hmac(saltedPassword, "Client Key"u8);
+        return CryptographicOperations.FixedTimeEquals(hash.Digest(clientKey), StoredKey.Span);
+    }
 
     public bool Equals(ScramCredential? other) =>
         other is not null && Iterations == other.Iterations
             && Salt.Span.SequenceEqual(other.Salt.Span)
             && StoredKey.Span.SequenceEqual(other.StoredKey.Span)
-        && ServerKey.Span.SequenceEqual(other.ServerKey.Span);
+            && ServerKey.Span.SequenceEqual(other.ServerKey.Span);
 
     public override int GetHashCode()
     {

@@ -44,14 +44,19 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             var step = _first is null ? Challenge(message.Span) : Validate(_first, message.Span);
             _over = step is not ExchangeStep.Challenge;
             // A proof for a token says only that its secret is right. Its owner and its expiry are in the cluster's metadata.
-            return step is ExchangeStep.Accepted proved && _first!.IsOfToken ? tokens!.AcceptAsync(_first.User, proved.Bytes) : new(step);
+            if (step is ExchangeStep.Accepted accepted && _first!.IsOfToken)
+            {
+                return tokens!.AcceptAsync(_first.User, accepted.Bytes);
+            }
+
+            return new(step);
         }
 
         private ExchangeStep Challenge(ReadOnlySpan<byte> message)
         {
-            if (!ClientFirst.TryRead(message, out var first, out var wrong, user))
+            if (!ClientFirst.TryRead(message, out var first, out var problem, user))
             {
-                return AuthenticationErrors.Malformed(wrong);
+                return AuthenticationErrors.Malformed(problem);
             }
 
             if (first.IsOfToken && tokens is null)
@@ -59,13 +64,23 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 return AuthenticationErrors.Malformed($"authentication with a delegation token needs {DelegationTokens.KeySetting} in the broker");
             }
 
-            if (!ServiceLogins.IsPossible(first.User, first.ActAs) || (first.IsOfToken && first.ActAs.Length > 0))
+            var impersonatesWithToken = first.IsOfToken && first.ActAs.Length > 0;
+            if (!ServiceLogins.IsPossible(first.User, first.ActAs) || impersonatesWithToken)
             {
                 return AuthenticationErrors.ActsAsAnother(first.User, first.ActAs);
             }
 
             _first = first;
-            (_credential, _exists) = first.IsOfToken ? (tokens!.CredentialOf(users.Hash, first.User), true) : users.Find(first.User);
+            if (first.IsOfToken)
+            {
+                _credential = tokens!.CredentialOf(users.Hash, first.User);
+                _exists = true;
+            }
+            else
+            {
+                (_credential, _exists) = users.Find(first.User);
+            }
+
             _serverFirst = $"r={first.Nonce}{serverNonce},s={Convert.ToBase64String(_credential.Salt.Span)},i={_credential.Iterations}";
             return new ExchangeStep.Challenge(Encoding.UTF8.GetBytes(_serverFirst));
         }
@@ -89,11 +104,11 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             }
 
             var hash = users.Hash;
-            var signed = Encoding.UTF8.GetBytes($"{first.Bare},{_serverFirst},{last.WithoutProof}");
-            var signature = hash.Hmac(_credential!.StoredKey.Span, signed);
+            var authMessage = Encoding.UTF8.GetBytes($"{first.Bare},{_serverFirst},{last.WithoutProof}");
+            var signature = hash.Hmac(_credential!.StoredKey.Span, authMessage);
             if (last.Proof.Length != signature.Length)
             {
-                return AuthenticationErrors.Malformed($"a proof of {Name(hash)} has {signature.Length} bytes");
+                return AuthenticationErrors.Malformed($"a proof of {hash.MechanismName()} has {signature.Length} bytes");
             }
 
             // The proof is the client key XOR the signature. The recovered key must hash to the stored key.
@@ -102,13 +117,15 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 signature[i] ^= last.Proof[i];
             }
 
-            var right = CryptographicOperations.FixedTimeEquals(hash.Digest(signature), _credential.StoredKey.Span);
-            var proof = hash.Hmac(_credential.ServerKey.Span, signed);
-            return right && _exists
-                ? services.Accept(first.User, first.ActAs, origin, Encoding.UTF8.GetBytes("v=" + Convert.ToBase64String(proof)))
-                : AuthenticationErrors.WrongCredentials(first.User) with { Bytes = "e=invalid-proof"u8.ToArray() };
-        }
+            var isProofValid = CryptographicOperations.FixedTimeEquals(hash.Digest(signature), _credential.StoredKey.Span);
+            var serverSignature = hash.Hmac(_credential.ServerKey.Span, authMessage);
+            if (!isProofValid || !_exists)
+            {
+                return AuthenticationErrors.WrongCredentials(first.User) with { Bytes = "e=invalid-proof"u8.ToArray() };
+            }
 
-        private static string Name(ScramHash hash) => hash.MechanismName();
+            var serverFinal = Encoding.UTF8.GetBytes("v=" + Convert.ToBase64String(serverSignature));
+            return services.Accept(first.User, first.ActAs, origin, serverFinal);
+        }
     }
 }

@@ -12,10 +12,10 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
     public bool IsOfToken { get; private init; }
 
     /// <param name="user">The user, if the protocol has named it already; the name in the message is then ignored.</param>
-    public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFirst? first, out string wrong, string? user = null)
+    public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFirst? first, out string problem, string? user = null)
     {
         first = null;
-        wrong = "the first message of SCRAM has a name and a nonce, as in n,,n=alice,r=abc";
+        problem = "the first message of SCRAM has a name and a nonce, as in n,,n=alice,r=abc";
         if (!ScramText.TryDecode(message, out var text) || text.Split(',', 3) is not [var binding, var actAs, var bare])
         {
             return false;
@@ -23,7 +23,7 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
 
         if (binding.StartsWith("p=", StringComparison.Ordinal))
         {
-            wrong = "channel binding is not supported";
+            problem = "channel binding is not supported";
             return false;
         }
 
@@ -32,34 +32,57 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
             return false;
         }
 
-        // The attribute m marks a mandatory extension. None is supported, so such a message is refused.
-        if (!ScramText.TryName(actAs, "a=", out var other) && actAs.Length > 0 || (user is null && !ScramText.TryName(name, "n=", out user))
-            || !nonce.StartsWith("r=", StringComparison.Ordinal) || nonce.Length == 2
-            || extensions.Any(extension => extension is not ([not 'm', '=', ..] or "tokenauth=true" or "tokenauth=false")))
+        if (!ScramText.TryName(actAs, "a=", out var actAsName) && actAs.Length > 0)
         {
             return false;
         }
 
-        first = new ClientFirst($"{binding},{actAs},", bare, other ?? "", user, nonce[2..]) { IsOfToken = extensions.Contains("tokenauth=true") };
+        if (user is null && !ScramText.TryName(name, "n=", out user))
+        {
+            return false;
+        }
+
+        var hasNonce = nonce.StartsWith("r=", StringComparison.Ordinal) && nonce.Length > 2;
+        if (!hasNonce || !extensions.All(IsAcceptedExtension))
+        {
+            return false;
+        }
+
+        first = new ClientFirst($"{binding},{actAs},", bare, actAsName ?? "", user, nonce[2..]) { IsOfToken = extensions.Contains("tokenauth=true") };
         return true;
     }
+
+    /// <summary>The attribute m marks a mandatory extension. None is supported, so such a message is refused.</summary>
+    private static bool IsAcceptedExtension(string extension) =>
+        extension is [not 'm', '=', ..] or "tokenauth=true" or "tokenauth=false";
 }
 
 /// <summary>The second message: <c>c=header in Base64,r=nonce[,extensions],p=proof in Base64</c>.</summary>
 internal sealed record ClientFinal(string Binding, string Nonce, string WithoutProof, byte[] Proof)
 {
+    private const string ProofPrefix = ",p=";
+
     public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFinal? last)
     {
         last = null;
-        if (!ScramText.TryDecode(message, out var text) || text.LastIndexOf(",p=", StringComparison.Ordinal) is not (> 0 and var end)
-            || text[..end].Split(',') is not [var binding, var nonce, ..]
-            || !binding.StartsWith("c=", StringComparison.Ordinal) || !nonce.StartsWith("r=", StringComparison.Ordinal))
+        if (!ScramText.TryDecode(message, out var text))
+        {
+            return false;
+        }
+
+        var end = text.LastIndexOf(ProofPrefix, StringComparison.Ordinal);
+        if (end <= 0 || text[..end].Split(',') is not [var binding, var nonce, ..])
+        {
+            return false;
+        }
+
+        if (!binding.StartsWith("c=", StringComparison.Ordinal) || !nonce.StartsWith("r=", StringComparison.Ordinal))
         {
             return false;
         }
 
         var proof = new byte[text.Length];
-        if (!Convert.TryFromBase64String(text[(end + 3)..], proof, out var length))
+        if (!Convert.TryFromBase64String(text[(end + ProofPrefix.Length)..], proof, out var length))
         {
             return false;
         }
@@ -93,21 +116,21 @@ internal static class ScramText
     }
 
     /// <summary>Reads a name, in which <c>=2C</c> is a comma and <c>=3D</c> an equals sign.</summary>
-    public static bool TryName(string field, string letter, [NotNullWhen(true)] out string? name)
+    public static bool TryName(string field, string prefix, [NotNullWhen(true)] out string? name)
     {
         name = null;
-        if (!field.StartsWith(letter, StringComparison.Ordinal) || field.Length == letter.Length)
+        if (!field.StartsWith(prefix, StringComparison.Ordinal) || field.Length == prefix.Length)
         {
             return false;
         }
 
-        var plain = field[letter.Length..].Replace("=2C", ",", StringComparison.Ordinal);
-        if (plain.Replace("=3D", "", StringComparison.Ordinal).Contains('='))
+        var value = field[prefix.Length..].Replace("=2C", ",", StringComparison.Ordinal);
+        if (value.Replace("=3D", "", StringComparison.Ordinal).Contains('='))
         {
             return false;
         }
 
-        name = plain.Replace("=3D", "=", StringComparison.Ordinal);
+        name = value.Replace("=3D", "=", StringComparison.Ordinal);
         return true;
     }
 }

@@ -28,16 +28,17 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
     /// <returns>The credential, and whether the user exists.</returns>
     public (ScramCredential Credential, bool Exists) Find(string user)
     {
-        var invented = Invent(user);
-        return credentials.Find(user) is { } known ? (known, true) : (invented, false);
+        var decoy = Invent(user);
+        return credentials.Find(user) is { } known ? (known, true) : (decoy, false);
     }
 
     private ScramCredential Invent(string user)
     {
-        var pattern = credentials.First;
-        var seed = hash.Hmac(pattern is null ? _keyWithoutUsers : pattern.ServerKey.Span, Encoding.UTF8.GetBytes("salt of " + user));
-        var salt = seed.AsMemory(0, Math.Clamp(pattern?.Salt.Length ?? 16, 1, seed.Length));
-        return new ScramCredential(salt, hash.Digest(seed), seed, pattern?.Iterations ?? ScramCredential.MinIterations);
+        var template = credentials.First;
+        var key = template is null ? _keyWithoutUsers : template.ServerKey.Span;
+        var seed = hash.Hmac(key, Encoding.UTF8.GetBytes("salt of " + user));
+        var salt = seed.AsMemory(0, Math.Clamp(template?.Salt.Length ?? 16, 1, seed.Length));
+        return new ScramCredential(salt, hash.Digest(seed), seed, template?.Iterations ?? ScramCredential.MinIterations);
     }
 }
 
@@ -50,13 +51,13 @@ public sealed class ScramPasswords(IEnumerable<ScramUsers> users) : IPasswords
     public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
         // A user may have one credential per hash, with different passwords. All are tried, so that timing does not reveal which exist.
-        var right = false;
+        var isCorrect = false;
         foreach (var scramUsers in _users)
         {
             var (credential, exists) = scramUsers.Find(user);
-            right |= credential.IsOf(scramUsers.Hash, password) && exists;
+            isCorrect |= credential.IsOf(scramUsers.Hash, password) && exists;
         }
 
-        return new(right);
+        return new(isCorrect);
     }
 }

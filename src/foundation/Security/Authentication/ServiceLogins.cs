@@ -27,17 +27,30 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
             return new ExchangeStep.Accepted(Principal.User(user), last);
         }
 
-        var (other, host) = Requester.Parse(actAs);
-        return IsPossible(user, actAs) && isBroker(Principal.User(user), origin) && MayImpersonate(other, host, user, origin)
-            ? new ExchangeStep.Accepted(other, last) { Host = host }
-            : AuthenticationErrors.ActsAsAnother(user, actAs);
+        var (target, host) = Requester.Parse(actAs);
+        if (IsPossible(user, actAs) && isBroker(Principal.User(user), origin) && MayImpersonate(target, host, user, origin))
+        {
+            return new ExchangeStep.Accepted(target, last) { Host = host };
+        }
+
+        return AuthenticationErrors.ActsAsAnother(user, actAs);
     }
 
     /// <remarks>
     /// A service may only have its broker's address, unless the broker may act as any user: from another host the service might
     /// have more permissions.
     /// </remarks>
-    private bool MayImpersonate(Principal other, string? host, string user, ClientOrigin origin) =>
-        (other.Type == Principal.ServiceType && host is null && speaksForUsers?.Invoke(other, origin) != true)
-        || speaksForUsers?.Invoke(Principal.User(user), origin) == true;
+    private bool MayImpersonate(Principal target, string? host, string user, ClientOrigin origin)
+    {
+        var isLocalService = target.Type == Principal.ServiceType && host is null;
+        if (isLocalService && !CanActAsAnyUser(target, origin))
+        {
+            return true;
+        }
+
+        return CanActAsAnyUser(Principal.User(user), origin);
+    }
+
+    private bool CanActAsAnyUser(Principal principal, ClientOrigin origin) =>
+        speaksForUsers is not null && speaksForUsers(principal, origin);
 }

@@ -44,9 +44,12 @@ public sealed class ClientQuotas(
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount)
     {
         var (holder, rate) = Find(key, principal, clientId ?? "");
-        return holder.Key is not null
-            ? BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now)
-            : TimeSpan.Zero;
+        if (holder.Key is null)
+        {
+            return TimeSpan.Zero;
+        }
+
+        return BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now);
     }
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
@@ -54,9 +57,12 @@ public sealed class ClientQuotas(
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount)
     {
         var (holder, rate) = Find(key, principal, clientId ?? "");
-        return holder.Key is not null
-            ? BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now)
-            : TimeSpan.Zero;
+        if (holder.Key is null)
+        {
+            return TimeSpan.Zero;
+        }
+
+        return BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now);
     }
 
     /// <summary>How many bytes of records a response to a consumer may have now; never more than one burst.</summary>
@@ -83,16 +89,26 @@ public sealed class ClientQuotas(
     /// <summary>As <see cref="TryTake(string, Principal, string?, double)"/> for one new connection from an address.</summary>
     public TimeSpan TryConnect(string address)
     {
-        var all = quotas();
-        if (all.IsEmpty || (RateOf(all, new(null, null, new(address))) ?? RateOf(all, new(null, null, new(null)))) is not { } rate)
+        var currentQuotas = quotas();
+        if (currentQuotas.IsEmpty)
         {
             return TimeSpan.Zero;
         }
 
-        return BucketOf(new(QuotaKeys.ConnectionCreationRate, null, null, address), rate).TryTake(1, rate, Burst(rate), Now);
+        if (!TryGetRate(new QuotaPart(address), out var rate) && !TryGetRate(new QuotaPart(Name: null), out rate))
+        {
+            return TimeSpan.Zero;
+        }
 
-        static double? RateOf(ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> all, QuotaEntity entity) =>
-            all.TryGetValue(entity, out var own) && own.TryGetValue(QuotaKeys.ConnectionCreationRate, out var rate) ? rate : null;
+        var holder = new Holder(QuotaKeys.ConnectionCreationRate, User: null, ClientId: null, address);
+        return BucketOf(holder, rate).TryTake(1, rate, Burst(rate), Now);
+
+        bool TryGetRate(QuotaPart ip, out double rate)
+        {
+            rate = 0;
+            return currentQuotas.TryGetValue(new QuotaEntity(User: null, ClientId: null, ip), out var rates)
+                && rates.TryGetValue(QuotaKeys.ConnectionCreationRate, out rate);
+        }
     }
 
     private long Now => time.GetElapsedTime(_startedAt).Ticks;
@@ -100,48 +116,71 @@ public sealed class ClientQuotas(
     /// <returns>A holder without a key if no quota applies to the client.</returns>
     private (Holder Holder, double Rate) Find(string key, Principal principal, string clientId)
     {
-        var all = quotas();
-        if (all.IsEmpty)
+        var currentQuotas = quotas();
+        if (currentQuotas.IsEmpty)
         {
             return default;
         }
 
         var user = principal.Name;
-        QuotaPart? anyone = new QuotaPart(null);
-        // From the most specific entity to the least, each with the key of the bucket that its clients share.
-        return Rate(new(user), new(clientId), out var rate) || Rate(new(user), anyone, out rate) ? (new(key, user, clientId, null), rate)
-            : Rate(new(user), null, out rate) ? (new(key, user, null, null), rate)
-            : Rate(anyone, new(clientId), out rate) || Rate(anyone, anyone, out rate) ? (new(key, user, clientId, null), rate)
-            : Rate(anyone, null, out rate) ? (new(key, user, null, null), rate)
-            : Rate(null, new(clientId), out rate) || Rate(null, anyone, out rate) ? (new(key, null, clientId, null), rate)
-            : default;
+        QuotaPart? defaultPart = new QuotaPart(null);
+        var perUserAndClientId = new Holder(key, user, clientId, Ip: null);
+        var perUser = new Holder(key, user, ClientId: null, Ip: null);
+        var perClientId = new Holder(key, User: null, clientId, Ip: null);
 
-        bool Rate(QuotaPart? ofUser, QuotaPart? ofClientId, out double rate)
+        // From the most specific entity to the least, each with the key of the bucket that its clients share.
+        if (TryGetRate(new(user), new(clientId), out var rate) || TryGetRate(new(user), defaultPart, out rate))
+        {
+            return (perUserAndClientId, rate);
+        }
+
+        if (TryGetRate(new(user), null, out rate))
+        {
+            return (perUser, rate);
+        }
+
+        if (TryGetRate(defaultPart, new(clientId), out rate) || TryGetRate(defaultPart, defaultPart, out rate))
+        {
+            return (perUserAndClientId, rate);
+        }
+
+        if (TryGetRate(defaultPart, null, out rate))
+        {
+            return (perUser, rate);
+        }
+
+        if (TryGetRate(null, new(clientId), out rate) || TryGetRate(null, defaultPart, out rate))
+        {
+            return (perClientId, rate);
+        }
+
+        return default;
+
+        bool TryGetRate(QuotaPart? userPart, QuotaPart? clientIdPart, out double rate)
         {
             rate = 0;
             // All clients depend on the node's services, so only a quota that names one may slow it down.
-            var isDefault = (ofUser ?? anyone) == anyone && (ofClientId ?? anyone) == anyone;
+            var isDefault = userPart?.Name is null && clientIdPart?.Name is null;
             if (isDefault && principal.Type == Principal.ServiceType)
             {
                 return false;
             }
 
-            return all.TryGetValue(new QuotaEntity(ofUser, ofClientId, null), out var own) && own.TryGetValue(key, out rate);
+            return currentQuotas.TryGetValue(new QuotaEntity(userPart, clientIdPart, null), out var rates) && rates.TryGetValue(key, out rate);
         }
     }
 
     private TokenBucket BucketOf(Holder holder, double rate)
     {
-        if (_buckets.TryGetValue(holder, out var known))
+        if (_buckets.TryGetValue(holder, out var existing))
         {
-            return known;
+            return existing;
         }
 
         var now = Now;
         var sweptAt = Interlocked.Read(ref _sweptAt);
-        if (Volatile.Read(ref _count) >= FewBuckets
-            && now - sweptAt > window.Ticks
-            && Interlocked.CompareExchange(ref _sweptAt, now, sweptAt) == sweptAt)
+        var isSweepDue = Volatile.Read(ref _count) >= FewBuckets && now - sweptAt > window.Ticks;
+        if (isSweepDue && Interlocked.CompareExchange(ref _sweptAt, now, sweptAt) == sweptAt)
         {
             Sweep(now);
         }
@@ -150,13 +189,13 @@ public sealed class ClientQuotas(
         // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any debt.
         var forgetsDebt = holder.Key is QuotaKeys.ProducerByteRate or QuotaKeys.RequestPercentage;
         var bucket = new TokenBucket(now, Burst(rate), forgetsDebt ? window : null);
-        var kept = _buckets.GetOrAdd(key, bucket);
-        if (ReferenceEquals(kept, bucket))
+        var storedBucket = _buckets.GetOrAdd(key, bucket);
+        if (ReferenceEquals(storedBucket, bucket))
         {
             Interlocked.Increment(ref _count);
         }
 
-        return kept;
+        return storedBucket;
     }
 
     /// <summary>Removes buckets that have been idle so long that they equal a new one.</summary>

@@ -70,9 +70,17 @@ public sealed record QuotaEntity(QuotaPart? User, QuotaPart? ClientId, QuotaPart
             part = new QuotaPart(name);
         }
 
-        return parts.Count == 0 ? (null, "A quota is for something: a user, a client-id or an ip.")
-            : ip is not null && parts.Count > 1 ? (null, "A quota for an ip has no other part.")
-            : (new QuotaEntity(user, clientId, ip), null);
+        if (parts.Count == 0)
+        {
+            return (null, "A quota is for something: a user, a client-id or an ip.");
+        }
+
+        if (ip is not null && parts.Count > 1)
+        {
+            return (null, "A quota for an ip has no other part.");
+        }
+
+        return (new QuotaEntity(user, clientId, ip), null);
     }
 
     public override string ToString() => string.Join(", ", Parts.Select(part => $"{part.Type} {new QuotaPart(part.Name)}"));

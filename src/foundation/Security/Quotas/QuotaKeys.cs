@@ -21,6 +21,8 @@ public static class QuotaKeys
     /// <summary>Connections per second that an address may open, on each broker.</summary>
     public const string ConnectionCreationRate = "connection_creation_rate";
 
+    private const double IntegerTolerance = 1e-6;
+
     /// <summary>Whether the quota takes whole numbers only.</summary>
     private static bool IsWhole(string key) => key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
 
@@ -28,10 +30,28 @@ public static class QuotaKeys
         entity.Ip is null ? [ProducerByteRate, ConsumerByteRate, RequestPercentage, ControllerMutationRate] : [ConnectionCreationRate];
 
     /// <returns>Null for a value that can be set, else what is wrong with it.</returns>
-    public static string? Check(QuotaEntity entity, string key, double value) =>
-        !Of(entity).Contains(key) ? $"There is no quota {key} for {entity}: it can have {string.Join(", ", Of(entity))}."
-        : entity.Ip is { Name: { } address } && !IPAddress.TryParse(address, out _) ? $"'{address}' is no IP address."
-        : !double.IsFinite(value) || value < 0 ? $"{value.ToString(CultureInfo.InvariantCulture)} is no value for {key}: it takes a number from 0."
-        : IsWhole(key) && Math.Abs(value - Math.Round(value)) > 1e-6 ? $"{key} takes whole numbers only."
-        : null;
+    public static string? Check(QuotaEntity entity, string key, double value)
+    {
+        if (!Of(entity).Contains(key))
+        {
+            return $"There is no quota {key} for {entity}: it can have {string.Join(", ", Of(entity))}.";
+        }
+
+        if (entity.Ip is { Name: { } address } && !IPAddress.TryParse(address, out _))
+        {
+            return $"'{address}' is no IP address.";
+        }
+
+        if (!double.IsFinite(value) || value < 0)
+        {
+            return $"{value.ToString(CultureInfo.InvariantCulture)} is no value for {key}: it takes a number from 0.";
+        }
+
+        if (IsWhole(key) && Math.Abs(value - Math.Round(value)) > IntegerTolerance)
+        {
+            return $"{key} takes whole numbers only.";
+        }
+
+        return null;
+    }
 }

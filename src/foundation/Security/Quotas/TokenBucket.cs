@@ -90,8 +90,14 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
         }
     }
 
-    private TimeSpan Debt(double rate) =>
-        _content >= 0
-            ? TimeSpan.Zero
-            : TimeSpan.FromSeconds(Math.Min(-_content / Math.Max(rate, double.Epsilon), TimeSpan.FromDays(1).TotalSeconds));
+    private TimeSpan Debt(double rate)
+    {
+        if (_content >= 0)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var seconds = -_content / Math.Max(rate, double.Epsilon);
+        return TimeSpan.FromSeconds(Math.Min(seconds, TimeSpan.FromDays(1).TotalSeconds));
+    }
 }

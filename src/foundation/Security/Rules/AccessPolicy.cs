@@ -30,20 +30,32 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     /// <param name="rules">At least all rules that are in force for the resource and for the cluster.</param>
     public AccessDecision Explain(IReadOnlyList<AccessRule> rules, Requester client, Operation operation, Resource resource)
     {
-        KeyValuePair<Guid, AccessRule>[] all = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
+        KeyValuePair<Guid, AccessRule>[] keyedRules = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
         // The broker's own authorizer gives the result. The rest only finds the reason, so that the two cannot disagree.
-        var isAllowed = AuthorizerOf(() => all).IsAllowed(client.Principal, client.Host, operation, resource);
-        var byRules = new RuleAuthorizer(() => all, [], AllowWithoutRule, Directory).IsAllowed(client.Principal, client.Host, operation, resource);
-        var applying = rules.Where(rule => Applies(rule, client, operation, resource)).ToLookup(rule => rule.Permission);
-        List<AccessRule> deciding = [.. applying[isAllowed ? RulePermission.Allow : RulePermission.Deny]];
-        var isSuper = new RuleAuthorizer(() => all, SuperUsers, AllowWithoutRule, Directory).IsSuper(client.Principal);
-        return (isAllowed, byRules) switch
+        var isAllowed = AuthorizerOf(() => keyedRules).IsAllowed(client.Principal, client.Host, operation, resource);
+        var isAllowedByRules = new RuleAuthorizer(() => keyedRules, [], AllowWithoutRule, Directory).IsAllowed(client.Principal, client.Host, operation, resource);
+        var permission = isAllowed ? RulePermission.Allow : RulePermission.Deny;
+        var decidingRules = rules
+            .Where(rule => Applies(rule, client, operation, resource) && rule.Permission == permission)
+            .ToList();
+        var isSuperUser = new RuleAuthorizer(() => keyedRules, SuperUsers, AllowWithoutRule, Directory).IsSuper(client.Principal);
+        if (isAllowed && isSuperUser)
         {
-            (true, _) when isSuper => new(true, AccessReason.SuperUser, []),
-            (true, false) => new(true, AccessReason.Service, []),
-            (false, true) => new(false, AccessReason.AuditTopic, []),
-            _ => new(isAllowed, deciding.Count > 0 ? AccessReason.Rule : AccessReason.NoRule, deciding),
-        };
+            return new(IsAllowed: true, AccessReason.SuperUser, []);
+        }
+
+        if (isAllowed && !isAllowedByRules)
+        {
+            return new(IsAllowed: true, AccessReason.Service, []);
+        }
+
+        if (!isAllowed && isAllowedByRules)
+        {
+            return new(IsAllowed: false, AccessReason.AuditTopic, []);
+        }
+
+        var reason = decidingRules.Count > 0 ? AccessReason.Rule : AccessReason.NoRule;
+        return new(isAllowed, reason, decidingRules);
     }
 }
 

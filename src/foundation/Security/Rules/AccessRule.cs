@@ -33,15 +33,48 @@ public sealed record AccessRule(
     public const string EveryMember = "Group:*";
 
     /// <returns>Null for a rule that can be kept, else what is wrong with it.</returns>
-    public string? Check() =>
-        !Enum.IsDefined(ResourceType) ? $"No resource has the type {(sbyte)ResourceType}."
-        : !Enum.IsDefined(Pattern) ? $"An ACL is for a whole name or for a prefix, and not for the pattern type {(sbyte)Pattern}."
-        : !Enum.IsDefined(Operation) ? $"No operation has the number {(sbyte)Operation}."
-        : !Enum.IsDefined(Permission) ? $"An ACL allows or denies; {(sbyte)Permission} is neither."
-        : ResourceName.Length == 0 ? "The name of a resource cannot be empty."
-        : ResourceType == ResourceType.Cluster && ResourceName != Resource.Cluster.Name
-            ? $"The only resource of the type cluster is {Resource.Cluster.Name}."
-        : !Principal.Contains(':') ? $"The principal '{Principal}' has no type: write User:{Principal}."
-        : Host.Length == 0 ? "The host of an ACL is an address, or * for any."
-        : null;
+    public string? Check()
+    {
+        if (!Enum.IsDefined(ResourceType))
+        {
+            return $"No resource has the type {(sbyte)ResourceType}.";
+        }
+
+        if (!Enum.IsDefined(Pattern))
+        {
+            return $"An ACL is for a whole name or for a prefix, and not for the pattern type {(sbyte)Pattern}.";
+        }
+
+        if (!Enum.IsDefined(Operation))
+        {
+            return $"No operation has the number {(sbyte)Operation}.";
+        }
+
+        if (!Enum.IsDefined(Permission))
+        {
+            return $"An ACL allows or denies; {(sbyte)Permission} is neither.";
+        }
+
+        if (ResourceName.Length == 0)
+        {
+            return "The name of a resource cannot be empty.";
+        }
+
+        if (ResourceType == ResourceType.Cluster && ResourceName != Resource.Cluster.Name)
+        {
+            return $"The only resource of the type cluster is {Resource.Cluster.Name}.";
+        }
+
+        if (!Principal.Contains(':'))
+        {
+            return $"The principal '{Principal}' has no type: write User:{Principal}.";
+        }
+
+        if (Host.Length == 0)
+        {
+            return "The host of an ACL is an address, or * for any.";
+        }
+
+        return null;
+    }
 }

@@ -42,53 +42,58 @@ internal sealed class CompiledRules
     public AclDecision Decide(Principal principal, string host, Operation operation, Resource resource)
     {
         var type = (int)resource.Type;
-        var found = default(Permissions);
-        _ofEveryone[type]?.Collect(resource.Name, host, ref found);
-        if (_byPrincipal.TryGetValue(principal, out var own))
+        var permissions = default(Permissions);
+        _ofEveryone[type]?.Collect(resource.Name, host, ref permissions);
+        if (_byPrincipal.TryGetValue(principal, out var principalRules))
         {
-            own[type]?.Collect(resource.Name, host, ref found);
+            principalRules[type]?.Collect(resource.Name, host, ref permissions);
         }
 
         if (_byGroup.Count > 0 && principal.Type == Principal.UserType)
         {
-            Collect(principal.Groups, host, resource, ref found);
-            if (ListedGroupsOf(principal) is { } listed)
+            Collect(principal.Groups, host, resource, ref permissions);
+            if (ListedGroupsOf(principal) is { } directoryGroups)
             {
-                Collect(listed, host, resource, ref found);
+                Collect(directoryGroups, host, resource, ref permissions);
             }
             else
             {
-                _denialsOfGroups[type]?.Collect(resource.Name, host, ref found);
+                // While the user's groups are unknown, every rule that denies a group applies.
+                _denialsOfGroups[type]?.Collect(resource.Name, host, ref permissions);
             }
         }
 
-        return found.Judge(operation);
+        return permissions.Judge(operation);
     }
 
     /// <summary>Whether any rule matches the resource, for any principal and operation.</summary>
     public bool HasRuleFor(Resource resource) => _ofAll[(int)resource.Type]?.HasAny(resource.Name) == true;
 
     /// <summary>Whether a name exists, or could, for which the operation is allowed.</summary>
-    public bool IsAllowedSomewhere(Principal principal, string host, Operation operation, ResourceType type) =>
-        // An allowed name or prefix counts unless a rule for the same name, or for a shorter prefix, denies it.
-        principal.Groups.Concat(ListedGroupsOf(principal) ?? []).Append(AccessRule.Any).Select(_byGroup.GetValueOrDefault)
+    public bool IsAllowedSomewhere(Principal principal, string host, Operation operation, ResourceType type)
+    {
+        var groups = principal.Groups.Concat(ListedGroupsOf(principal) ?? []).Append(AccessRule.Any);
+        var ruleSets = groups.Select(_byGroup.GetValueOrDefault)
             .Prepend(_ofEveryone)
-            .Prepend(_byPrincipal.GetValueOrDefault(principal))
-            .SelectMany(rules => rules?[(int)type]?.Examples ?? [])
-            .Any(name => Decide(principal, host, operation, new Resource(type, name)) == AclDecision.Allowed);
+            .Prepend(_byPrincipal.GetValueOrDefault(principal));
+        var names = ruleSets.SelectMany(rules => rules?[(int)type]?.Examples ?? []);
+
+        // An allowed name or prefix counts unless a rule for the same name, or for a shorter prefix, denies it.
+        return names.Any(name => Decide(principal, host, operation, new Resource(type, name)) == AclDecision.Allowed);
+    }
 
     private IReadOnlyList<string>? ListedGroupsOf(Principal principal) => _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
 
-    private void Collect(IReadOnlyList<string> groups, string host, Resource resource, ref Permissions found)
+    private void Collect(IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
     {
         if (groups.Count > 0)
         {
-            _byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(resource.Name, host, ref found);
+            _byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(resource.Name, host, ref permissions);
         }
 
         for (var i = 0; i < groups.Count; i++)
         {
-            _byGroup.GetValueOrDefault(groups[i])?[(int)resource.Type]?.Collect(resource.Name, host, ref found);
+            _byGroup.GetValueOrDefault(groups[i])?[(int)resource.Type]?.Collect(resource.Name, host, ref permissions);
         }
     }
 
@@ -112,8 +117,8 @@ internal struct Permissions
 
     public void Add(in Permissions others)
     {
-        _allowed = _allowed | others._allowed;
-        _denied = _denied | others._denied;
+        _allowed |= others._allowed;
+        _denied |= others._denied;
     }
 
     public void Add(AccessRule rule)
@@ -126,17 +131,23 @@ internal struct Permissions
         }
 
         // Allowing an operation implies allowing the matching describe operation. Denying implies nothing.
-        _allowed |= operations | rule.Operation switch
+        uint impliedOperations = rule.Operation switch
         {
             Operation.Read or Operation.Write or Operation.Delete or Operation.Alter => 1u << (int)Operation.Describe,
             Operation.AlterConfigs => 1u << (int)Operation.DescribeConfigs,
             _ => 0,
         };
+        _allowed |= operations | impliedOperations;
     }
 
     public readonly AclDecision Judge(Operation operation)
     {
         var bit = 1u << (int)operation;
-        return (_denied & bit) != 0 ? AclDecision.Denied : (_allowed & bit) != 0 ? AclDecision.Allowed : AclDecision.NoRule;
+        if ((_denied & bit) != 0)
+        {
+            return AclDecision.Denied;
+        }
+
+        return (_allowed & bit) != 0 ? AclDecision.Allowed : AclDecision.NoRule;
     }
 }

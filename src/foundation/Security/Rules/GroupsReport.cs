@@ -12,8 +12,15 @@ public sealed record GroupsReport(IReadOnlyList<string>? Groups) : IUserGroups
     /// <returns>Null if the name is that of another setting.</returns>
     public static string? UserOf(string name) => name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : null;
 
-    public static GroupsReport Parse(string text) =>
-        new(text.Split(',') is [Known, .. var groups] ? [.. groups.Select(Uri.UnescapeDataString)] : null);
+    public static GroupsReport Parse(string text)
+    {
+        if (text.Split(',') is not [Known, .. var groups])
+        {
+            return new(Groups: null);
+        }
+
+        return new(Groups: [.. groups.Select(Uri.UnescapeDataString)]);
+    }
 
     /// <summary>The same response for each name, since a report is about one user.</summary>
     public IReadOnlyList<string>? Of(string user) => Groups;

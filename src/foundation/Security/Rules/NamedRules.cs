@@ -9,18 +9,20 @@ internal sealed class NamedRules
     private readonly HostRules? _forAllNames;
     private readonly Dictionary<string, HostRules> _byName;
 
-    /// <summary>Sorted ordinally. For each entry, <c>_shorter</c> holds the index of the longest other prefix that it starts with, or -1.</summary>
+    /// <summary>Sorted ordinally.</summary>
     private readonly string[] _prefixes;
+
+    /// <summary>For each prefix, the index of the longest other prefix that it starts with, or -1.</summary>
     private readonly int[] _shorter;
     private readonly HostRules[] _byPrefix;
 
     public NamedRules(IEnumerable<AccessRule> rules)
     {
-        var byPattern = rules.ToLookup(rule => rule.Pattern == RulePattern.Prefixed);
-        _byName = byPattern[false].GroupBy(rule => rule.ResourceName)
+        var byIsPrefixed = rules.ToLookup(rule => rule.Pattern == RulePattern.Prefixed);
+        _byName = byIsPrefixed[false].GroupBy(rule => rule.ResourceName)
             .ToDictionary(group => group.Key, group => new HostRules(group), StringComparer.Ordinal);
         _byName.Remove(AccessRule.Any, out _forAllNames);
-        var prefixes = byPattern[true].GroupBy(rule => rule.ResourceName).OrderBy(group => group.Key, StringComparer.Ordinal).ToList();
+        var prefixes = byIsPrefixed[true].GroupBy(rule => rule.ResourceName).OrderBy(group => group.Key, StringComparer.Ordinal).ToList();
         _prefixes = [.. prefixes.Select(group => group.Key)];
         _byPrefix = [.. prefixes.Select(group => new HostRules(group))];
         _shorter = new int[_prefixes.Length];
@@ -36,17 +38,17 @@ internal sealed class NamedRules
     public bool HasAny(string name) => _forAllNames is not null || _byName.ContainsKey(name) || LongestPrefix(name) >= 0;
 
     /// <summary>Adds the permissions of all rules that match the name and the host.</summary>
-    public void Collect(string name, string host, ref Permissions found)
+    public void Collect(string name, string host, ref Permissions permissions)
     {
-        _forAllNames?.Collect(host, ref found);
+        _forAllNames?.Collect(host, ref permissions);
         if (_byName.Count > 0 && _byName.TryGetValue(name, out var exact))
         {
-            exact.Collect(host, ref found);
+            exact.Collect(host, ref permissions);
         }
 
         for (var i = LongestPrefix(name); i >= 0; i = _shorter[i])
         {
-            _byPrefix[i].Collect(host, ref found);
+            _byPrefix[i].Collect(host, ref permissions);
         }
     }
 
@@ -74,9 +76,9 @@ internal sealed class NamedRules
         return FirstFitting(low - 1, name);
     }
 
-    private int FirstFitting(int from, string name)
+    private int FirstFitting(int startIndex, string name)
     {
-        var i = from;
+        var i = startIndex;
         while (i >= 0 && !name.StartsWith(_prefixes[i], StringComparison.Ordinal))
         {
             i = _shorter[i];
@@ -107,12 +109,12 @@ internal sealed class HostRules
         }
     }
 
-    public void Collect(string host, ref Permissions found)
+    public void Collect(string host, ref Permissions permissions)
     {
-        found.Add(_forAll);
-        if (_byHost is not null && _byHost.TryGetValue(host, out var own))
+        permissions.Add(_forAll);
+        if (_byHost is not null && _byHost.TryGetValue(host, out var hostPermissions))
         {
-            found.Add(own);
+            permissions.Add(hostPermissions);
         }
     }
 }

@@ -37,10 +37,25 @@ public sealed class RuleAuthorizer(
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed)) || Current.IsAllowedSomewhere(principal, host, operation, type);
 
-    internal bool IsSuper(Principal principal) =>
-        _superUsers.Contains(principal)
-        || (_superGroups.Count > 0 && principal.Type == Principal.UserType
-            && (HasSuperGroup(principal.Groups) || (directory?.Of(principal.Name) is { } listed && HasSuperGroup(listed))));
+    internal bool IsSuper(Principal principal)
+    {
+        if (_superUsers.Contains(principal))
+        {
+            return true;
+        }
+
+        if (_superGroups.Count == 0 || principal.Type != Principal.UserType)
+        {
+            return false;
+        }
+
+        if (HasSuperGroup(principal.Groups))
+        {
+            return true;
+        }
+
+        return directory?.Of(principal.Name) is { } directoryGroups && HasSuperGroup(directoryGroups);
+    }
 
     private bool HasSuperGroup(IReadOnlyList<string> groups)
     {
@@ -60,7 +75,12 @@ public sealed class RuleAuthorizer(
         get
         {
             var source = rules();
-            return _compilation is { } compilation && ReferenceEquals(compilation.Source, source) ? compilation.Rules : Compile();
+            if (_compilation is { } compilation && ReferenceEquals(compilation.Source, source))
+            {
+                return compilation.Rules;
+            }
+
+            return Compile();
         }
     }
 
@@ -71,7 +91,8 @@ public sealed class RuleAuthorizer(
             var source = rules();
             if (_compilation is not { } compilation || !ReferenceEquals(compilation.Source, source))
             {
-                _compilation = compilation = new Compilation(source, new CompiledRules(source.Select(rule => rule.Value), directory));
+                compilation = new Compilation(source, new CompiledRules(source.Select(rule => rule.Value), directory));
+                _compilation = compilation;
             }
 
             return compilation.Rules;

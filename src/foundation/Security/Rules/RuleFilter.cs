@@ -11,12 +11,30 @@ public sealed record RuleFilter(
     private const sbyte InForce = 2;
 
     /// <returns>Null for a filter that can be used, else what is wrong with it.</returns>
-    public string? Check() =>
-        ResourceType != Any && !Enum.IsDefined((ResourceType)ResourceType) ? $"No resource has the type {ResourceType}."
-        : Pattern is not (Any or InForce) && !Enum.IsDefined((RulePattern)Pattern) ? $"No ACL has the pattern type {Pattern}."
-        : Operation != Any && !Enum.IsDefined((Operation)Operation) ? $"No operation has the number {Operation}."
-        : Permission != Any && !Enum.IsDefined((RulePermission)Permission) ? $"An ACL allows or denies; {Permission} is neither."
-        : null;
+    public string? Check()
+    {
+        if (ResourceType != Any && !Enum.IsDefined((ResourceType)ResourceType))
+        {
+            return $"No resource has the type {ResourceType}.";
+        }
+
+        if (Pattern is not (Any or InForce) && !Enum.IsDefined((RulePattern)Pattern))
+        {
+            return $"No ACL has the pattern type {Pattern}.";
+        }
+
+        if (Operation != Any && !Enum.IsDefined((Operation)Operation))
+        {
+            return $"No operation has the number {Operation}.";
+        }
+
+        if (Permission != Any && !Enum.IsDefined((RulePermission)Permission))
+        {
+            return $"An ACL allows or denies; {Permission} is neither.";
+        }
+
+        return null;
+    }
 
     public bool Takes(AccessRule rule) =>
         (ResourceType == Any || ResourceType == (sbyte)rule.ResourceType)
@@ -27,9 +45,23 @@ public sealed record RuleFilter(
         && (Pattern is Any or InForce || Pattern == (sbyte)rule.Pattern)
         && (ResourceName is null || TakesName(rule));
 
-    private bool TakesName(AccessRule rule) =>
-        rule.ResourceName == ResourceName
-        || (Pattern == InForce && (rule.Pattern == RulePattern.Prefixed
-            ? ResourceName!.StartsWith(rule.ResourceName, StringComparison.Ordinal)
-            : rule.ResourceName == AccessRule.Any));
+    private bool TakesName(AccessRule rule)
+    {
+        if (rule.ResourceName == ResourceName)
+        {
+            return true;
+        }
+
+        if (Pattern != InForce)
+        {
+            return false;
+        }
+
+        if (rule.Pattern == RulePattern.Prefixed)
+        {
+            return ResourceName!.StartsWith(rule.ResourceName, StringComparison.Ordinal);
+        }
+
+        return rule.ResourceName == AccessRule.Any;
+    }
 }

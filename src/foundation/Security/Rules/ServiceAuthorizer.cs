@@ -15,26 +15,58 @@ internal sealed class ServiceAuthorizer(IAuthorizer rules, string? auditTopic) :
     private static readonly Principal Registry = Principal.Service("schema-registry");
     private static readonly Principal Metrics = Principal.Service("metrics");
 
-    public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
-        (principal.Type == Registry.Type && IsNeeded(principal, operation, resource))
+    public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)
+    {
+        if (HasServiceRight(principal, operation, resource))
+        {
+            return true;
+        }
+
+        if (!rules.IsAllowed(principal, host, operation, resource))
+        {
+            return false;
+        }
+
         // A rule for all topics does not cover the audit topic: writing there also needs ClusterAction.
-        || (rules.IsAllowed(principal, host, operation, resource)
-            && (auditTopic is null || operation != Operation.Write || resource != Resource.Topic(auditTopic)
-                || rules.IsAllowed(principal, host, Operation.ClusterAction, Resource.Cluster)));
+        if (auditTopic is not null && operation == Operation.Write && resource == Resource.Topic(auditTopic))
+        {
+            return rules.IsAllowed(principal, host, Operation.ClusterAction, Resource.Cluster);
+        }
+
+        return true;
+    }
 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        (principal.Type == Registry.Type && IsNeeded(principal, operation, new Resource(type, SchemasTopic)))
+        HasServiceRight(principal, operation, new Resource(type, SchemasTopic))
             || rules.IsAllowedOnAny(principal, host, operation, type);
 
-    private bool IsNeeded(Principal principal, Operation operation, Resource resource) =>
-        principal == Registry
-            ? resource == Resource.Topic(SchemasTopic) || resource == Resource.Topic(KeysTopic)
-                || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
-        : principal == AuditTrail.Writer
-            ? (operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs
-                    && resource == Resource.Topic(auditTopic ?? ""))
-                || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
-        : principal == Metrics
-            && (operation is Operation.Describe or Operation.DescribeConfigs
-                || (operation == Operation.Read && resource.Type == ResourceType.Topic));
+    private bool HasServiceRight(Principal principal, Operation operation, Resource resource)
+    {
+        if (principal.Type != Principal.ServiceType)
+        {
+            return false;
+        }
+
+        var describesCluster = operation == Operation.Describe && resource.Type == ResourceType.Cluster;
+        if (principal == Registry)
+        {
+            var usesOwnTopic = resource == Resource.Topic(SchemasTopic) || resource == Resource.Topic(KeysTopic);
+            return usesOwnTopic || describesCluster;
+        }
+
+        if (principal == AuditTrail.Writer)
+        {
+            var usesOwnTopic = resource == Resource.Topic(auditTopic ?? "")
+                && operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs;
+            return usesOwnTopic || describesCluster;
+        }
+
+        if (principal == Metrics)
+        {
+            var readsTopic = operation == Operation.Read && resource.Type == ResourceType.Topic;
+            return readsTopic || operation is Operation.Describe or Operation.DescribeConfigs;
+        }
+
+        return false;
+    }
 }

@@ -3,7 +3,7 @@ namespace Milena.Security.Tokens;
 /// <summary>Validates bearer tokens from OAUTHBEARER and from HTTP.</summary>
 public interface ITokens
 {
-    /// <summary>Never throws for bad input: the result is always a result.</summary>
+    /// <summary>Never throws for bad input, but returns a rejection.</summary>
     ValueTask<TokenValidation> ValidateAsync(string token, CancellationToken cancellation);
 }
 

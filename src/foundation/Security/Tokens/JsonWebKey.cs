@@ -48,7 +48,8 @@ public sealed class JsonWebKey
 
     public bool Verifies(string algorithm, string signed, byte[] signature)
     {
-        if (HashOf(algorithm) is not { } hash || (_algorithm is not null && _algorithm != algorithm))
+        var isForOtherAlgorithm = _algorithm is not null && _algorithm != algorithm;
+        if (HashOf(algorithm) is not { } hash || isForOtherAlgorithm)
         {
             return false;
         }
@@ -71,7 +72,12 @@ public sealed class JsonWebKey
         _ => null,
     };
 
-    private static int CurveBits(HashAlgorithmName hash) => hash == HashAlgorithmName.SHA256 ? 256 : hash == HashAlgorithmName.SHA384 ? 384 : 521;
+    private static int CurveBits(HashAlgorithmName hash) => hash.Name switch
+    {
+        nameof(HashAlgorithmName.SHA256) => 256,
+        nameof(HashAlgorithmName.SHA384) => 384,
+        _ => 521,
+    };
 
     private static JsonWebKey? TryRead(JsonElement key)
     {
@@ -84,13 +90,8 @@ public sealed class JsonWebKey
         {
             return Text(key, "kty") switch
             {
-                "RSA" when Bytes(key, "n") is { } modulus
-                    && Bytes(key, "e") is { } exponent
-                    && RSA.Create(new RSAParameters { Modulus = modulus, Exponent = exponent }) is var rsa
-                    && rsa.KeySize >= MinRsaBits => new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa, null),
-                "EC" when Bytes(key, "x") is { } x && Bytes(key, "y") is { } y && CurveOf(Text(key, "crv")) is { } curve =>
-                    new JsonWebKey(
-                        Text(key, "kid"), Text(key, "alg"), null, ECDsa.Create(new ECParameters { Curve = curve, Q = new ECPoint { X = x, Y = y } })),
+                "RSA" => ReadRsaKey(key),
+                "EC" => ReadEllipticCurveKey(key),
                 _ => null,
             };
         }
@@ -99,6 +100,35 @@ public sealed class JsonWebKey
             // Skip an invalid key. Tokens that name it are refused, and the other keys of the set stay usable.
             return null;
         }
+    }
+
+    private static JsonWebKey? ReadRsaKey(JsonElement key)
+    {
+        if (Bytes(key, "n") is not { } modulus || Bytes(key, "e") is not { } exponent)
+        {
+            return null;
+        }
+
+        var rsa = RSA.Create(new RSAParameters { Modulus = modulus, Exponent = exponent });
+        if (rsa.KeySize < MinRsaBits)
+        {
+            return null;
+        }
+
+        return new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa, curve: null);
+    }
+
+    private static JsonWebKey? ReadEllipticCurveKey(JsonElement key)
+    {
+        if (Bytes(key, "x") is not { } x
+            || Bytes(key, "y") is not { } y
+            || CurveOf(Text(key, "crv")) is not { } curve)
+        {
+            return null;
+        }
+
+        var parameters = new ECParameters { Curve = curve, Q = new ECPoint { X = x, Y = y } };
+        return new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa: null, ECDsa.Create(parameters));
     }
 
     private static ECCurve? CurveOf(string? name) => name switch

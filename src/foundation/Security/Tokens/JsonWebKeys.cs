@@ -22,33 +22,42 @@ public sealed class JsonWebKeys(
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
     public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(string? id, CancellationToken cancellation)
     {
-        var known = Matching(id);
+        var cachedKeys = Matching(id);
         var age = Age;
-        if (known.Count > 0 && age < refresh)
+        if (cachedKeys.Count > 0 && age < refresh)
         {
-            return (known, null);
+            return (cachedKeys, null);
         }
 
-        var reading = ReadAgain(age);
-        if (known.Count > 0)
+        var reload = ReadAgain(age);
+        if (cachedKeys.Count > 0)
         {
             // The old keys are good enough until the new ones are there.
-            return (known, null);
+            return (cachedKeys, null);
         }
 
-        bool isRead;
+        bool isReloaded;
         try
         {
-            isRead = await reading.WaitAsync(Timeout, time, cancellation).ConfigureAwait(false);
+            isReloaded = await reload.WaitAsync(Timeout, time, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            isRead = false;
+            isReloaded = false;
         }
 
-        return Matching(id) is { Count: > 0 } found
-            ? (found, null)
-            : ([], isRead ? "the token is signed by a key that its issuer does not have" : "the keys of the issuer cannot be read");
+        var keys = Matching(id);
+        if (keys.Count > 0)
+        {
+            return (keys, null);
+        }
+
+        if (!isReloaded)
+        {
+            return ([], "the keys of the issuer cannot be read");
+        }
+
+        return ([], "the token is signed by a key that its issuer does not have");
     }
 
     private TimeSpan Age

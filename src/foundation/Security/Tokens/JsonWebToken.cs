@@ -18,8 +18,14 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     public static bool TryParse(string text, [NotNullWhen(true)] out JsonWebToken? token)
     {
         token = null;
-        if (text.Split('.', 4) is not [var header, var claims, var signature]
-            || !TryObject(header, out var headerObject) || !TryObject(claims, out var claimsObject) || !TryDecode(signature, out var signatureBytes))
+        if (text.Split('.', 4) is not [var header, var claims, var signature])
+        {
+            return false;
+        }
+
+        if (!TryObject(header, out var headerObject)
+            || !TryObject(claims, out var claimsObject)
+            || !TryDecode(signature, out var signatureBytes))
         {
             return false;
         }
@@ -32,29 +38,51 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     public string? Text(string claim) => TextOf(Claims, claim);
 
     /// <summary>The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.</summary>
-    public IReadOnlyList<string> List(string claim, bool splits) =>
-        !Claims.TryGetProperty(claim, out var value) ? []
-        : value.ValueKind == JsonValueKind.String
-            ? splits ? value.GetString()!.Split(' ', StringSplitOptions.RemoveEmptyEntries) : [value.GetString()!]
-        : value.ValueKind == JsonValueKind.Array
-            ? [.. value.EnumerateArray().Where(member => member.ValueKind == JsonValueKind.String).Select(member => member.GetString()!)]
-        : [];
+    public IReadOnlyList<string> List(string claim, bool splits)
+    {
+        if (!Claims.TryGetProperty(claim, out var value))
+        {
+            return [];
+        }
+
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.String when splits:
+                return value.GetString()!.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            case JsonValueKind.String:
+                return [value.GetString()!];
+            case JsonValueKind.Array:
+                var strings = value.EnumerateArray().Where(member => member.ValueKind == JsonValueKind.String);
+                return [.. strings.Select(member => member.GetString()!)];
+            default:
+                return [];
+        }
+    }
 
     /// <summary>The texts of a claim that is a text or a list of texts. Dots lead into objects, unless a claim has the whole name.</summary>
     /// <returns>Empty if the claim is missing. Null if it has another form, or the token only says where to fetch it (<c>_claim_names</c>).</returns>
     public IReadOnlyList<string>? Names(string claim)
     {
-        var value = Claims.TryGetProperty(claim, out var whole) ? whole : claim.Split('.').Aggregate(Claims, MemberOf);
+        if (!Claims.TryGetProperty(claim, out var value))
+        {
+            value = claim.Split('.').Aggregate(Claims, GetMember);
+        }
+
+        if (value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null)
+        {
+            var externalSource = GetMember(GetMember(Claims, "_claim_names"), claim);
+            return externalSource.ValueKind == JsonValueKind.Undefined ? [] : null;
+        }
+
         return value.ValueKind switch
         {
-            JsonValueKind.Undefined or JsonValueKind.Null when MemberOf(MemberOf(Claims, "_claim_names"), claim).ValueKind == default => [],
             JsonValueKind.String => [value.GetString()!],
             JsonValueKind.Array when value.EnumerateArray().All(member => member.ValueKind == JsonValueKind.String) =>
                 [.. value.EnumerateArray().Select(member => member.GetString()!)],
             _ => null,
         };
 
-        static JsonElement MemberOf(JsonElement json, string name) =>
+        static JsonElement GetMember(JsonElement json, string name) =>
             json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member) ? member : default;
     }
 
@@ -68,8 +96,8 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
             return true;
         }
 
-        const double latest = 253402300799;
-        if (value.ValueKind != JsonValueKind.Number || !value.TryGetDouble(out var seconds) || seconds is not (>= 0 and <= latest))
+        const double lastSecondOfYear9999 = 253402300799;
+        if (value.ValueKind != JsonValueKind.Number || !value.TryGetDouble(out var seconds) || seconds is not (>= 0 and <= lastSecondOfYear9999))
         {
             return false;
         }
@@ -95,7 +123,10 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
             var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = MaxDepth });
             while (reader.Read())
             {
-                _ = reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName ? reader.GetString() : null;
+                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName)
+                {
+                    _ = reader.GetString();
+                }
             }
 
             using var document = JsonDocument.Parse(bytes, new JsonDocumentOptions { MaxDepth = MaxDepth });
