@@ -41,24 +41,41 @@ public static class BrokerSettingRules
         };
     }
 
-    private static string? CheckThreads(string name, long? before, long? after) =>
-        after < before / 2 || after > before * 2 ? $"{name} is {before}. One change can halve or double it at most, not make it {after}." : null;
+    private static string? CheckThreads(string name, long? before, long? after)
+    {
+        if (before is null || after is null)
+        {
+            return null;
+        }
+
+        if (after < before / 2 || after > before * 2)
+        {
+            return $"{name} is {before}. One change can halve or double it at most, not make it {after}.";
+        }
+
+        return null;
+    }
 
     private static string? CheckAssignmentInterval(string name, Func<string, string?> after)
     {
-        var min = name.Replace(".assignment.", ".min.assignment.", StringComparison.Ordinal);
-        var max = name.Replace(".assignment.", ".max.assignment.", StringComparison.Ordinal);
+        var minSetting = name.Replace(".assignment.", ".min.assignment.", StringComparison.Ordinal);
+        var maxSetting = name.Replace(".assignment.", ".max.assignment.", StringComparison.Ordinal);
         var value = Number(after(name));
-        return value < Number(after(min)) || value > Number(after(max)) ? $"{name} must be from {min} to {max}." : null;
+        var isOutOfRange = value < Number(after(minSetting)) || value > Number(after(maxSetting));
+        return isOutOfRange ? $"{name} must be from {minSetting} to {maxSetting}." : null;
     }
 
     private static string? CheckLocalRetention(string unit, Func<string, string?> afterForTopics)
     {
         var local = Number(afterForTopics($"local.retention.{unit}"));
-        var whole = Number(afterForTopics($"retention.{unit}"));
-        return whole >= 0 && (local == -1 || local > whole)
-            ? $"log.local.retention.{unit} must not keep more than log.retention.{unit}, which is {whole}."
-            : null;
+        var total = Number(afterForTopics($"retention.{unit}"));
+        var keepsMoreLocally = local == -1 || local > total;
+        if (total is >= 0 && keepsMoreLocally)
+        {
+            return $"log.local.retention.{unit} must not keep more than log.retention.{unit}, which is {total}.";
+        }
+
+        return null;
     }
 
     private static string? CheckConnectionLimits(long? perAddress, string[] overrides)
@@ -68,9 +85,15 @@ public static class BrokerSettingRules
             return $"{PerAddress}=0 would keep all clients out. Name those that may connect in {Overrides}.";
         }
 
-        return Array.Find(overrides, pair => pair.Split(':') is not [_, .., var count] || !int.TryParse(count, out _)) is { } wrong
-            ? $"'{wrong}' in {Overrides} is not HOST:COUNT."
-            : null;
+        foreach (var pair in overrides)
+        {
+            if (pair.Split(':') is not [_, .., var count] || !int.TryParse(count, out _))
+            {
+                return $"'{pair}' in {Overrides} is not HOST:COUNT.";
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Null for a setting without a value, for which no comparison holds.</summary>

@@ -20,7 +20,12 @@ public static class CordonedLogDirs
 
         var known = directories.Select(FullPath).ToHashSet();
         var unknown = members.Where(member => !known.Contains(FullPath(member))).ToList();
-        return unknown.Count == 0 ? null : Wrong(value, $"not among the log directories of this broker: {string.Join(", ", unknown)}");
+        if (unknown.Count > 0)
+        {
+            return Wrong(value, $"not among the log directories of this broker: {string.Join(", ", unknown)}");
+        }
+
+        return null;
     }
 
     /// <returns>
@@ -42,5 +47,5 @@ public static class CordonedLogDirs
     private static string FullPath(string path) =>
         path == All || path.Contains('\0') ? path : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
-    private static string Wrong(string value, string why) => $"Invalid value {value} for configuration {Setting}: {why}.";
+    private static string Wrong(string value, string reason) => $"Invalid value {value} for configuration {Setting}: {reason}.";
 }

@@ -57,9 +57,16 @@ public static class DynamicBrokerSettings
         || name.StartsWith("ssl.truststore.", StringComparison.Ordinal);
 
     /// <summary>Whether the setting applies to one broker only, and cannot be set for all.</summary>
-    public static bool IsOfOneBroker(string name) =>
-        name is CordonedLogDirs.Setting or OwnBrokerSettings.Decommission
-        || (IsOfListener(name) && !ListenerSettings.IsLimit(name)) || Security.Contains(name) || ListenerSettings.Defining.Contains(name);
+    public static bool IsOfOneBroker(string name)
+    {
+        if (name is CordonedLogDirs.Setting or OwnBrokerSettings.Decommission)
+        {
+            return true;
+        }
+
+        var configuresListener = IsOfListener(name) && !ListenerSettings.IsLimit(name);
+        return configuresListener || Security.Contains(name) || ListenerSettings.Defining.Contains(name);
+    }
 
     /// <summary>Whether the setting has one value for the whole cluster, and cannot be set for a single broker.</summary>
     public static bool IsOfAllBrokers(string name) =>

@@ -27,27 +27,27 @@ public sealed class FailureTimeouts
     public FailureTimeouts(StaticSettings settings)
     {
         _settings = settings;
-        var fetch = Read("controller.quorum.fetch.timeout.ms", BuiltInFetchMs);
-        var election = Read("controller.quorum.election.timeout.ms", BuiltInElectionMs);
-        QuorumFetch = Ms(fetch);
-        QuorumElection = Ms(election);
+        var fetchMs = Read("controller.quorum.fetch.timeout.ms", BuiltInFetchMs);
+        var electionMs = Read("controller.quorum.election.timeout.ms", BuiltInElectionMs);
+        QuorumFetch = Ms(fetchMs);
+        QuorumElection = Ms(electionMs);
         QuorumRequest = Ms(Read("controller.quorum.request.timeout.ms", BuiltInRequestMs));
         QuorumElectionBackoffMax = Ms(Read("controller.quorum.election.backoff.max.ms", 300));
         // A follower needs several attempts before its fetch timeout ends.
-        QuorumRetryBackoff = Ms(Read("controller.quorum.retry.backoff.ms", 50, min: 10, max: fetch / 4));
+        QuorumRetryBackoff = Ms(Read("controller.quorum.retry.backoff.ms", 50, min: 10, max: fetchMs / 4));
         HeartbeatInterval = Ms(Read("broker.heartbeat.interval.ms", 300));
 
         const string sessionName = "broker.session.timeout.ms";
-        var isLengthened = fetch > BuiltInFetchMs || election > BuiltInElectionMs || FindSet(sessionName) > BuiltInSessionMs;
-        var untilNoticed = (int)CheckQuorum.TotalMilliseconds + MarginMs;
+        var isLengthened = fetchMs > BuiltInFetchMs || electionMs > BuiltInElectionMs || FindSet(sessionName) > BuiltInSessionMs;
+        var detectionMs = (int)CheckQuorum.TotalMilliseconds + MarginMs;
         // An election takes up to twice its timeout, and should not affect clients.
-        var maxElectionLength = 2 * election;
-        var shortest = isLengthened ? untilNoticed + maxElectionLength : BuiltInSessionMs;
-        var session = Read(sessionName, shortest, shortest, Math.Max(shortest, MaxMs));
-        Session = Ms(session);
-        ControllerContact = Ms(isLengthened ? session - untilNoticed : maxElectionLength);
+        var maxElectionLength = 2 * electionMs;
+        var minSessionMs = isLengthened ? detectionMs + maxElectionLength : BuiltInSessionMs;
+        var sessionMs = Read(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
+        Session = Ms(sessionMs);
+        ControllerContact = Ms(isLengthened ? sessionMs - detectionMs : maxElectionLength);
         // By default, this is four times the interval between a node's quorum requests, and ends before the heartbeats' timeout.
-        QuorumSilence = Ms(isLengthened ? session : BuiltInFetchMs);
+        QuorumSilence = Ms(isLengthened ? sessionMs : BuiltInFetchMs);
     }
 
     public static FailureTimeouts Default { get; } = new(StaticSettings.Defaults);
@@ -94,14 +94,14 @@ public sealed class FailureTimeouts
 
     private int Read(string name, int builtIn, int? min = null, int max = MaxMs)
     {
-        var given = FindSet(name) ?? builtIn;
-        var used = Math.Clamp(given, min ?? builtIn, max);
-        if (used != given)
+        var configured = FindSet(name) ?? builtIn;
+        var effective = Math.Clamp(configured, min ?? builtIn, max);
+        if (effective != configured)
         {
-            var bound = used > given ? "shortest" : "longest";
-            _corrections.Add($"{name} is {used} instead of {given}: that is the {bound} value that fits the other failure detectors");
+            var bound = effective > configured ? "shortest" : "longest";
+            _corrections.Add($"{name} is {effective} instead of {configured}: that is the {bound} value that fits the other failure detectors");
         }
 
-        return used;
+        return effective;
     }
 }

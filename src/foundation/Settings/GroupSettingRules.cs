@@ -31,14 +31,16 @@ public static class GroupSettingRules
         {
             var session = $"{kind}.session.timeout.ms";
             var heartbeat = $"{kind}.heartbeat.interval.ms";
-            if (Number(configs.GetValueOrDefault(session) ?? brokers.GetString($"group.{session}"))
-                <= Number(configs.GetValueOrDefault(heartbeat) ?? brokers.GetString($"group.{heartbeat}")))
+            if (GetEffectiveValue(session) <= GetEffectiveValue(heartbeat))
             {
                 return $"{session} must be greater than {heartbeat}";
             }
         }
 
         return null;
+
+        long GetEffectiveValue(string name) =>
+            Number(configs.GetValueOrDefault(name) ?? brokers.GetString($"group.{name}"));
     }
 
     private static long Number(string value) => long.Parse(value, CultureInfo.InvariantCulture);

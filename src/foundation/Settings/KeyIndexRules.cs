@@ -12,17 +12,27 @@ public static class KeyIndexRules
 
     /// <param name="configs">A topic's settings, whose values are valid.</param>
     /// <returns>Null, or what is wrong.</returns>
-    public static string? CheckTogether(IReadOnlyDictionary<string, string> configs) =>
-        IsTrue(configs, KeyIndexes.ConditionalOnlySetting) && !IsOn(configs)
-            ? $"{KeyIndexes.ConditionalOnlySetting}=true needs {KeyIndexes.Setting}=true: the topic could not be written otherwise."
-            : null;
+    public static string? CheckTogether(IReadOnlyDictionary<string, string> configs)
+    {
+        if (IsTrue(configs, KeyIndexes.ConditionalOnlySetting) && !IsOn(configs))
+        {
+            return $"{KeyIndexes.ConditionalOnlySetting}=true needs {KeyIndexes.Setting}=true: the topic could not be written otherwise.";
+        }
+
+        return null;
+    }
 
     /// <returns>Null, or why an existing topic cannot get these settings.</returns>
-    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after, int partitions) =>
-        partitions > 1 && IsOn(after) && !IsOn(before)
-            ? $"A topic with several partitions can get {KeyIndexes.Setting}=true only when it is created, because its keys may be in any of them. "
-                + "Create a new topic, and copy the records."
-            : null;
+    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after, int partitions)
+    {
+        if (partitions > 1 && IsOn(after) && !IsOn(before))
+        {
+            return $"A topic with several partitions can get {KeyIndexes.Setting}=true only when it is created, because its keys may be in any of them. "
+                + "Create a new topic, and copy the records.";
+        }
+
+        return null;
+    }
 
     private static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
         configs.TryGetValue(name, out var value) && bool.Parse(value);

@@ -15,8 +15,11 @@ public static class ListenerSettings
     private static readonly string[] Limits = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
     /// <param name="mechanism">Null for a setting that is not for one mechanism.</param>
-    public static string NameOf(string listener, string setting, string? mechanism = null) =>
-        $"{Prefix}{listener.ToLowerInvariant()}.{(mechanism is null ? "" : $"{mechanism.ToLowerInvariant()}.")}{setting}";
+    public static string NameOf(string listener, string setting, string? mechanism = null)
+    {
+        var mechanismPrefix = mechanism is null ? "" : $"{mechanism.ToLowerInvariant()}.";
+        return $"{Prefix}{listener.ToLowerInvariant()}.{mechanismPrefix}{setting}";
+    }
 
     /// <summary>Whether the name is a TLS setting of a listener. These may change while the listener runs.</summary>
     public static bool IsOfTls(string name) =>

@@ -18,14 +18,17 @@ public static class ScheduleSettingRules
     {
         if (!configs.TryGetValue(Schedules.TargetSetting, out var target))
         {
-            return TopicSettingRules.IsTrue(configs, Schedules.PausedSetting)
-                ? $"{Schedules.PausedSetting} has no effect on a topic without {Schedules.TargetSetting}."
-                : null;
+            if (TopicSettingRules.IsTrue(configs, Schedules.PausedSetting))
+            {
+                return $"{Schedules.PausedSetting} has no effect on a topic without {Schedules.TargetSetting}.";
+            }
+
+            return null;
         }
 
-        if (!TopicNames.TryValidate(target, out var wrongName))
+        if (!TopicNames.TryValidate(target, out var nameProblem))
         {
-            return $"{Schedules.TargetSetting} must name a topic. {wrongName}";
+            return $"{Schedules.TargetSetting} must name a topic. {nameProblem}";
         }
 
         if (SettingDefinition.SplitList(configs.GetValueOrDefault("cleanup.policy", "")) is not ["compact"])
@@ -33,7 +36,7 @@ public static class ScheduleSettingRules
             return "A schedule topic needs cleanup.policy=compact, because retention would delete schedules that still wait.";
         }
 
-        if (configs.TryGetValue("delete.retention.ms", out var kept) && long.Parse(kept, CultureInfo.InvariantCulture) < MinDeleteRetentionMs)
+        if (configs.TryGetValue("delete.retention.ms", out var retentionMs) && long.Parse(retentionMs, CultureInfo.InvariantCulture) < MinDeleteRetentionMs)
         {
             return $"A schedule topic needs a delete.retention.ms of at least {MinDeleteRetentionMs}: tombstones mark its delivered schedules.";
         }
@@ -43,15 +46,23 @@ public static class ScheduleSettingRules
             return "A schedule topic cannot take the dead letters of share groups, because brokers write those unchecked.";
         }
 
-        return Array.Find(OfTarget, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced
-            ? $"{misplaced} cannot be set on a schedule topic. Its records are checked by the settings of its target."
-            : null;
+        if (Array.Find(OfTarget, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced)
+        {
+            return $"{misplaced} cannot be set on a schedule topic. Its records are checked by the settings of its target.";
+        }
+
+        return null;
     }
 
     /// <summary>Each record was authorized and checked for the target that its topic had when it was written, so the target never changes.</summary>
     /// <returns>Null if the target stays as it is.</returns>
-    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs) =>
-        before.GetValueOrDefault(Schedules.TargetSetting) == configs.GetValueOrDefault(Schedules.TargetSetting)
-            ? null
-            : $"{Schedules.TargetSetting} is set when a topic is created, and cannot be added, changed or removed later. Create another topic.";
+    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs)
+    {
+        if (before.GetValueOrDefault(Schedules.TargetSetting) == configs.GetValueOrDefault(Schedules.TargetSetting))
+        {
+            return null;
+        }
+
+        return $"{Schedules.TargetSetting} is set when a topic is created, and cannot be added, changed or removed later. Create another topic.";
+    }
 }

@@ -83,10 +83,15 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         return CheckRange(value, number);
     }
 
-    private string? CheckDouble(string value) =>
-        double.TryParse(value.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            ? CheckRange(value, number)
-            : Wrong(value, "not a number of type DOUBLE");
+    private string? CheckDouble(string value)
+    {
+        if (!double.TryParse(value.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            return Wrong(value, "not a number of type DOUBLE");
+        }
+
+        return CheckRange(value, number);
+    }
 
     private string? CheckRange(string value, double number)
     {
@@ -96,18 +101,27 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
             return null;
         }
 
+        var minText = Valid[..dots];
         // Written so that NaN is below every bound.
-        if (Bound(Valid[..dots]) is { } min && !(number >= min))
+        if (Bound(minText) is { } min && !(number >= min))
         {
-            return Wrong(value, $"value must be at least {Valid[..dots]}");
+            return Wrong(value, $"value must be at least {minText}");
         }
 
-        return Bound(Valid[(dots + 2)..]) is { } max && number > max ? Wrong(value, $"value must be no more than {Valid[(dots + 2)..]}") : null;
+        var maxText = Valid[(dots + 2)..];
+        if (Bound(maxText) is { } max && number > max)
+        {
+            return Wrong(value, $"value must be no more than {maxText}");
+        }
+
+        return null;
     }
 
     private string? CheckMember(string value)
     {
-        var (rule, members) = Valid.Split(' ', 2) is [var first, var second] ? (first, second.Split(',')) : (Valid, []);
+        var parts = Valid.Split(' ', 2);
+        var rule = parts[0];
+        var members = parts.Length > 1 ? parts[1].Split(',') : [];
         return rule switch
         {
             "in" when !members.Contains(value) => Wrong(value, $"string must be one of: {string.Join(", ", members)}"),
@@ -124,9 +138,14 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
     private static bool IsOffsetReset(string value)
     {
         const string ByDuration = "by_duration:";
-        if (value is "latest" or "earliest" || !value.StartsWith(ByDuration, StringComparison.Ordinal))
+        if (value is "latest" or "earliest")
         {
-            return value is "latest" or "earliest";
+            return true;
+        }
+
+        if (!value.StartsWith(ByDuration, StringComparison.Ordinal))
+        {
+            return false;
         }
 
         try
@@ -139,10 +158,18 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         }
     }
 
-    private static bool IsThrottledReplica(string value) =>
-        value == "*" || (value.Split(':') is [var partition, var broker] && int.TryParse(partition, out _) && int.TryParse(broker, out _));
+    private static bool IsThrottledReplica(string value) => value.Split(':') switch
+    {
+        ["*"] => true,
+        [var partition, var broker] => int.TryParse(partition, out _) && int.TryParse(broker, out _),
+        _ => false,
+    };
 
     private static double? Bound(string text) => text.Length == 0 ? null : double.Parse(text, CultureInfo.InvariantCulture);
 
-    private string Wrong(string value, string why) => $"Invalid value {(IsSensitive ? "[hidden]" : value)} for configuration {Name}: {why}";
+    private string Wrong(string value, string reason)
+    {
+        var displayValue = IsSensitive ? "[hidden]" : value;
+        return $"Invalid value {displayValue} for configuration {Name}: {reason}";
+    }
 }

@@ -16,11 +16,21 @@ public static class SettingDescriptions
 
     /// <param name="name">For a broker, also with a listener's prefix.</param>
     /// <returns>Null if the setting is unknown, or has no effect.</returns>
-    public static SettingDescription? Find(SettingTable table, string name) =>
-        All.GetValueOrDefault((table, name))
-        ?? (table == SettingTable.Broker && !SettingsWithoutEffect.Contains(name) && ListenerSettings.WithoutPrefix(name) is { } unprefixed
-            ? All.GetValueOrDefault((table, unprefixed))
-            : null);
+    public static SettingDescription? Find(SettingTable table, string name)
+    {
+        if (All.TryGetValue((table, name), out var description))
+        {
+            return description;
+        }
+
+        if (table != SettingTable.Broker || SettingsWithoutEffect.Contains(name))
+        {
+            return null;
+        }
+
+        var unprefixed = ListenerSettings.WithoutPrefix(name);
+        return unprefixed is null ? null : All.GetValueOrDefault((table, unprefixed));
+    }
 
     private static Dictionary<(SettingTable Table, string Name), SettingDescription> Load()
     {

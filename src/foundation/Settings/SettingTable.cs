@@ -27,8 +27,20 @@ public sealed class SettingTable
     internal IReadOnlyDictionary<string, SettingDefinition> ByName => _byName;
 
     /// <param name="name">The name of a setting. The broker table also finds those of single listeners and providers of secrets.</param>
-    public SettingDefinition? Find(string name) =>
-        _byName.GetValueOrDefault(name) ?? (_isOfBrokers ? ListenerSettings.Find(name, _byName) ?? OfProvider(name) : null);
+    public SettingDefinition? Find(string name)
+    {
+        if (_byName.TryGetValue(name, out var definition))
+        {
+            return definition;
+        }
+
+        if (!_isOfBrokers)
+        {
+            return null;
+        }
+
+        return ListenerSettings.Find(name, _byName) ?? OfProvider(name);
+    }
 
     /// <summary>The message about a name that this table does not have, with the nearest one that it has.</summary>
     /// <param name="others">More names that the user may have meant.</param>
@@ -36,21 +48,35 @@ public sealed class SettingTable
         KnownKeys.Describe(name, Spelling.Nearest(name, _byName.Keys.Concat(others)));
 
     /// <summary>What follows Kafka's own message about an unknown name; empty if no name is near.</summary>
-    public string Suggest(string name) => Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } query ? $".{query}" : "";
+    public string Suggest(string name) => Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
 
-    private static SettingDefinition? OfProvider(string name) =>
-        name.StartsWith("config.providers.", StringComparison.Ordinal)
-        && name.Split('.') is [_, _, _, .., "class"] or [_, _, _, .., "param", "allowed", "paths"] or [_, _, _, .., "param", "allowlist", "pattern"]
-            ? new SettingDefinition(name, SettingType.String, null, "", [])
-            : null;
+    private static SettingDefinition? OfProvider(string name)
+    {
+        if (!name.StartsWith("config.providers.", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        // The first three parts are the prefix and the provider's name.
+        var isKnown = name.Split('.') is [_, _, _, .., "class"]
+            or [_, _, _, .., "param", "allowed", "paths"]
+            or [_, _, _, .., "param", "allowlist", "pattern"];
+        return isKnown ? new SettingDefinition(name, SettingType.String, null, "", []) : null;
+    }
 
     private static SettingTable Load(string file) => new(EmbeddedTable.Read(file).Select(Parse), isOfBrokers: file == BrokerFile);
 
     private static SettingDefinition Parse(string line)
     {
         var cells = line.Split(" |", StringSplitOptions.TrimEntries);
-        var @default = cells[2] switch { "null" or "(required)" => null, "\"\"" => "", var text => text };
+        var type = Enum.Parse<SettingType>(cells[1], ignoreCase: true);
+        var defaultValue = cells[2] switch
+        {
+            "null" or "(required)" => null,
+            "\"\"" => "",
+            var text => text,
+        };
         var synonyms = cells.Length > 5 && cells[5].Length > 0 ? cells[5].Split(',') : [];
-        return new SettingDefinition(cells[0], Enum.Parse<SettingType>(cells[1], ignoreCase: true), @default, cells[3], synonyms);
+        return new SettingDefinition(Name: cells[0], type, defaultValue, Valid: cells[3], synonyms);
     }
 }

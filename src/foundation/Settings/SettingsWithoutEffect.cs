@@ -19,12 +19,24 @@ public static class SettingsWithoutEffect
     /// <returns>A sentence for the user; null if the setting has its effect when it is set at run time.</returns>
     public static string? ExplainAtRunTime(string name, bool isOfOneBroker)
     {
+        if (Explain(name) is { } explanation)
+        {
+            return explanation;
+        }
+
         var setting = ListenerSettings.WithoutPrefix(name) ?? name;
         var isReadAtStart = setting.StartsWith("sasl.", StringComparison.Ordinal)
             || setting is "connections.max.reauth.ms" or "config.providers" or "ssl.endpoint.identification.algorithm";
-        return Explain(name)
-            ?? (isReadAtStart ? "No effect when set at run time: put it in the node's configuration and restart the node."
-                : isOfOneBroker && name == "unclean.leader.election.enable" ? "No effect for one broker: set it for all brokers, or for a topic."
-                : null);
+        if (isReadAtStart)
+        {
+            return "No effect when set at run time: put it in the node's configuration and restart the node.";
+        }
+
+        if (isOfOneBroker && name == "unclean.leader.election.enable")
+        {
+            return "No effect for one broker: set it for all brokers, or for a topic.";
+        }
+
+        return null;
     }
 }

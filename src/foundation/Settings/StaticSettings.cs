@@ -40,9 +40,15 @@ public sealed class StaticSettings
     public TimeSpan GetMs(string name) => TimeSpan.FromMilliseconds(Math.Clamp(GetLong(name), (long)TimeSpan.MinValue.TotalMilliseconds, MaxMs));
 
     /// <returns>Null when the setting is known and the value fits it, else one line that says what to do.</returns>
-    public static string? Check(string name, string value) => SettingTable.Broker.Find(name) is { } definition
-        ? definition.Check(value)
-        : SettingTable.Broker.DescribeUnknown(name);
+    public static string? Check(string name, string value)
+    {
+        if (SettingTable.Broker.Find(name) is not { } definition)
+        {
+            return SettingTable.Broker.DescribeUnknown(name);
+        }
+
+        return definition.Check(value);
+    }
 
     private static SettingDefinition Definition(string name) =>
         SettingTable.Broker.Find(name) ?? throw new ArgumentException($"There is no broker setting {name}.", nameof(name));

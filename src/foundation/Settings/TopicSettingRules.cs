@@ -12,6 +12,9 @@ public static class TopicSettingRules
     /// <summary>Every broker keeps all notes in memory.</summary>
     private const int MaxNoteLength = 2000;
 
+    private const long UnlimitedRetention = -1;
+    private const long SameAsTotalRetention = -2;
+
     /// <summary>Settings whose feature does not exist here yet, each with the only accepted value, which turns the feature off.</summary>
     private static readonly Dictionary<string, string> Rejected = new()
     {
@@ -29,9 +32,9 @@ public static class TopicSettingRules
             return $"Unknown topic config name: {name}{SettingTable.Topic.Suggest(name)}";
         }
 
-        if (definition.Check(value) is { } wrong)
+        if (definition.Check(value) is { } problem)
         {
-            return wrong;
+            return problem;
         }
 
         if (name == Note && value!.Length > MaxNoteLength)
@@ -45,9 +48,13 @@ public static class TopicSettingRules
                 + $"before, and an offset for each partition. The list may have {TopicForks.MaxLength} characters.";
         }
 
-        return Rejected.TryGetValue(name, out var only) && !value!.Trim().Equals(only, StringComparison.OrdinalIgnoreCase)
-            ? $"{name} is not supported by this version of Milena: it must stay '{only}'."
-            : null;
+        if (Rejected.TryGetValue(name, out var requiredValue)
+            && !value!.Trim().Equals(requiredValue, StringComparison.OrdinalIgnoreCase))
+        {
+            return $"{name} is not supported by this version of Milena: it must stay '{requiredValue}'.";
+        }
+
+        return null;
     }
 
     private const string Tiered = "remote.storage.enable";
@@ -60,9 +67,12 @@ public static class TopicSettingRules
     {
         if (!IsTrue(configs, Tiered))
         {
-            return IsTrue(before, Tiered)
-                ? $"A topic with remote storage cannot simply turn it off. Set {CopyDisable}=true to stop copying."
-                : null;
+            if (IsTrue(before, Tiered))
+            {
+                return $"A topic with remote storage cannot simply turn it off. Set {CopyDisable}=true to stop copying.";
+            }
+
+            return null;
         }
 
         if (!brokers.GetBool("remote.log.storage.system.enable"))
@@ -75,23 +85,45 @@ public static class TopicSettingRules
             return "A compacted topic cannot use remote storage. Set cleanup.policy=delete, or leave remote storage off.";
         }
 
-        return CheckLocal("local.retention.ms", "retention.ms") ?? CheckLocal("local.retention.bytes", "retention.bytes");
+        return CheckLocalRetention(configs, "local.retention.ms", "retention.ms")
+            ?? CheckLocalRetention(configs, "local.retention.bytes", "retention.bytes");
+    }
 
-        string? CheckLocal(string localName, string totalName)
+    private static string? CheckLocalRetention(
+        IReadOnlyDictionary<string, string> configs, string localName, string totalName)
+    {
+        var local = FindLong(configs, localName) ?? SameAsTotalRetention;
+        var total = FindLong(configs, totalName);
+        if (local == SameAsTotalRetention || local == total)
         {
-            var local = Number(localName) ?? -2;
-            var total = Number(totalName);
-            return local == -2 || local == total ? null
-                : IsTrue(configs, CopyDisable) ? $"With {CopyDisable}=true, {localName} must be -2 or the same as the topic's {totalName}."
-                : total is null or < 0 ? null
-                : local == -1 ? $"{localName}=-1 would keep local data for ever, beyond {totalName}={total}. Give at most {total}, or -2."
-                : local > total
-                    ? $"{localName}={local} exceeds {totalName}={total}, which covers local and remote data. Give at most {total}, or -2."
-                : null;
+            return null;
         }
 
-        long? Number(string name) => configs.TryGetValue(name, out var text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
+        if (IsTrue(configs, CopyDisable))
+        {
+            return $"With {CopyDisable}=true, {localName} must be -2 or the same as the topic's {totalName}.";
+        }
+
+        if (total is null or < 0)
+        {
+            return null;
+        }
+
+        if (local == UnlimitedRetention)
+        {
+            return $"{localName}=-1 would keep local data for ever, beyond {totalName}={total}. Give at most {total}, or -2.";
+        }
+
+        if (local > total)
+        {
+            return $"{localName}={local} exceeds {totalName}={total}, which covers local and remote data. Give at most {total}, or -2.";
+        }
+
+        return null;
     }
+
+    private static long? FindLong(IReadOnlyDictionary<string, string> configs, string name) =>
+        configs.TryGetValue(name, out var text) ? long.Parse(text, CultureInfo.InvariantCulture) : null;
 
     internal static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
         configs.TryGetValue(name, out var value) && bool.Parse(value);
@@ -99,7 +131,7 @@ public static class TopicSettingRules
     /// <summary>Rules that bind several settings of one topic. Values have passed <see cref="Check"/>.</summary>
     public static string? CheckTogether(IReadOnlyDictionary<string, string> configs)
     {
-        long Get(string name) => long.Parse(
+        long GetLong(string name) => long.Parse(
             configs.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!, CultureInfo.InvariantCulture);
         if (configs.GetValueOrDefault("milena.schema.validation") == "full"
             && !IsTrue(configs, "confluent.key.schema.validation")
@@ -109,14 +141,20 @@ public static class TopicSettingRules
                 + "set confluent.value.schema.validation or confluent.key.schema.validation to true as well";
         }
 
-        if ((KeyIndexRules.CheckTogether(configs) ?? ScheduleSettingRules.Check(configs)) is { } wrong)
+        var problem = KeyIndexRules.CheckTogether(configs) ?? ScheduleSettingRules.Check(configs);
+        if (problem is not null)
         {
-            return wrong;
+            return problem;
         }
 
-        return Get("min.compaction.lag.ms") > Get("max.compaction.lag.ms")
-            ? $"min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) exceeds max.compaction.lag.ms ({Get("max.compaction.lag.ms")}). Lower the "
-                + "first, or raise the second."
-            : null;
+        var minLagMs = GetLong("min.compaction.lag.ms");
+        var maxLagMs = GetLong("max.compaction.lag.ms");
+        if (minLagMs > maxLagMs)
+        {
+            return $"min.compaction.lag.ms ({minLagMs}) exceeds max.compaction.lag.ms ({maxLagMs}). Lower the "
+                + "first, or raise the second.";
+        }
+
+        return null;
     }
 }

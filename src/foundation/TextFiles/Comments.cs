@@ -20,9 +20,17 @@ public sealed partial class Comments
     public static Comments Properties { get; } = new(PropertiesParts());
 
     /// <summary>The text with blanks in place of its comments. All else keeps its position, line and column.</summary>
-    public string Blank(string text) => _parts.Replace(
-        text, part =>
-            part.Groups["comment"].Success ? string.Concat(part.Value.Select(character => character is '\r' or '\n' ? character : ' ')) : part.Value);
+    public string Blank(string text) => _parts.Replace(text, BlankIfComment);
+
+    private static string BlankIfComment(Match part)
+    {
+        if (!part.Groups["comment"].Success)
+        {
+            return part.Value;
+        }
+
+        return string.Concat(part.Value.Select(character => character is '\r' or '\n' ? character : ' '));
+    }
 
     [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|(?<comment>--.*|/\*[\s\S]*?(\*/|\z))""")]
     private static partial Regex SqlParts();

@@ -10,6 +10,7 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     private const int BlockBytes = 64 << 10;
     private const int MaxWords = 2000;
     private const int MaxWordLength = 200;
+    private const int MaxUtf8CharBytes = 4;
     private const int MaxExampleLength = 30;
 
     /// <summary>A word as the code page reads it, by which a user can judge the guess; null for Unicode. It may be part of a secret.</summary>
@@ -21,10 +22,11 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     /// <exception cref="EncodingException">No encoding fits the text. The message names the line.</exception>
     public static EncodingGuess Of(Func<Stream> open, Func<byte[], Encoding?>? detect = null, CancellationToken cancellation = default)
     {
-        using (var start = open())
+        using (var stream = open())
         {
             Span<byte> head = stackalloc byte[Encodings.HeadBytes];
-            if (Encodings.FindWide(head[..start.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)]) is { } wide)
+            var length = stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
+            if (Encodings.FindWide(head[..length]) is { } wide)
             {
                 return new EncodingGuess(wide, null);
             }
@@ -36,16 +38,23 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
         }
 
         var words = WordsOf(open, cancellation);
-        var inUtf8 = words.RemoveAll(word => Utf8.IsValid(word));
-        if (inUtf8 >= words.Count)
+        var utf8WordCount = words.RemoveAll(word => Utf8.IsValid(word));
+        if (utf8WordCount >= words.Count)
         {
             throw new EncodingException($"Line {line} is not in UTF-8, and other lines are.");
         }
 
-        var encoding = LatinPages.Choose(words, invalid.HasMacLines)
-            ?? (detect is null
-                ? throw new EncodingException($"Line {line} is not in UTF-8, and its character set is unclear.")
-                : detect(invalid.Sample) ?? LatinPages.Western);
+        var encoding = LatinPages.Choose(words, invalid.HasMacLines);
+        if (encoding is null)
+        {
+            if (detect is null)
+            {
+                throw new EncodingException($"Line {line} is not in UTF-8, and its character set is unclear.");
+            }
+
+            encoding = detect(invalid.Sample) ?? LatinPages.Western;
+        }
+
         return new EncodingGuess(encoding, $"It is not in UTF-8 (line {line}), and is read as {encoding.WebName}")
         {
             Example = ExampleOf(words, encoding),
@@ -57,11 +66,11 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     public static string? FindGarbled(Func<Stream> open, Encoding codePage, CancellationToken cancellation = default)
     {
         var words = WordsOf(open, cancellation);
-        var inUtf8 = words.FindAll(word => Utf8.IsValid(word));
-        return inUtf8.Count * 2 >= words.Count ? ExampleOf(inUtf8, codePage) : null;
+        var utf8Words = words.FindAll(word => Utf8.IsValid(word));
+        return utf8Words.Count * 2 >= words.Count ? ExampleOf(utf8Words, codePage) : null;
     }
 
-    /// <summary>A sign that stands alone shows less than a word does.</summary>
+    /// <summary>Prefers a word to a single character, which says less about the encoding.</summary>
     private static string? ExampleOf(List<byte[]> words, Encoding encoding) =>
         words.OrderBy(word => word.Length == 1).Select(word => string.Concat(encoding.GetString(word).Take(MaxExampleLength))).FirstOrDefault();
 
@@ -74,14 +83,22 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
         var words = new List<byte[]>();
         var seen = new HashSet<string>();
         var length = 0;
-        while (words.Count < MaxWords && text.Read(block) is var count and > 0)
+        while (words.Count < MaxWords)
         {
+            var count = text.Read(block);
+            if (count <= 0)
+            {
+                break;
+            }
+
             cancellation.ThrowIfCancellationRequested();
             foreach (var value in block.AsSpan(0, count))
             {
                 var isInWord = value >= 0x80 || char.IsAsciiLetter((char)value);
                 // A long word is cut before the first byte of a character of UTF-8, so that both parts stay valid.
-                if (!isInWord || length == MaxWordLength || (length > MaxWordLength - 5 && value is < 0x80 or >= 0xC0))
+                var startsCharacter = value is < 0x80 or >= 0xC0;
+                var shouldCut = startsCharacter && length >= MaxWordLength - MaxUtf8CharBytes;
+                if (!isInWord || length == MaxWordLength || shouldCut)
                 {
                     EndWord();
                 }

@@ -30,10 +30,13 @@ public static class Encodings
         name = OfJava.GetValueOrDefault(name, name);
         try
         {
-            return name.StartsWith("cp", StringComparison.OrdinalIgnoreCase)
-                && int.TryParse(name.AsSpan(2), CultureInfo.InvariantCulture, out var page)
-                ? CodePagesEncodingProvider.Instance.GetEncoding(page) ?? Encoding.GetEncoding(page)
-                : CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
+            if (name.StartsWith("cp", StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(name.AsSpan(2), CultureInfo.InvariantCulture, out var page))
+            {
+                return CodePagesEncodingProvider.Instance.GetEncoding(page) ?? Encoding.GetEncoding(page);
+            }
+
+            return CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
@@ -63,12 +66,23 @@ public static class Encodings
         }
 
         var head = text[..Math.Min(text.Length, HeadBytes)];
-        var even = 0;
-        var odd = 0;
+        var zerosAtEven = 0;
+        var zerosAtOdd = 0;
         for (var i = 0; i < head.Length; i++)
         {
-            even += head[i] == 0 && i % 2 == 0 ? 1 : 0;
-            odd += head[i] == 0 && i % 2 == 1 ? 1 : 0;
+            if (head[i] != 0)
+            {
+                continue;
+            }
+
+            if (i % 2 == 0)
+            {
+                zerosAtEven++;
+            }
+            else
+            {
+                zerosAtOdd++;
+            }
         }
 
         return head switch
@@ -77,8 +91,8 @@ public static class Encodings
             [0, 0, 0, not 0, 0, 0, 0, not 0, ..] => BigEndianUtf32,
             [not 0, 0, not 0, 0, ..] => Encoding.Unicode,
             [0, not 0, 0, not 0, ..] => Encoding.BigEndianUnicode,
-            _ when odd > head.Length / 4 && even < odd / 8 => Encoding.Unicode,
-            _ when even > head.Length / 4 && odd < even / 8 => Encoding.BigEndianUnicode,
+            _ when zerosAtOdd > head.Length / 4 && zerosAtEven < zerosAtOdd / 8 => Encoding.Unicode,
+            _ when zerosAtEven > head.Length / 4 && zerosAtOdd < zerosAtEven / 8 => Encoding.BigEndianUnicode,
             _ => null,
         };
     }

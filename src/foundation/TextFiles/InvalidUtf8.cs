@@ -22,27 +22,33 @@ public sealed record InvalidUtf8(long Line, bool IsCutOff)
         using var text = open();
         var block = new byte[BlockBytes];
         var characters = new char[BlockBytes];
-        var kept = 0;
-        var feeds = 0L;
-        var returns = 0L;
+        var carriedBytes = 0;
+        var lineFeeds = 0L;
+        var carriageReturns = 0L;
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            var count = kept + text.ReadAtLeast(block.AsSpan(kept), block.Length - kept, throwOnEndOfStream: false);
+            var count = carriedBytes + text.ReadAtLeast(block.AsSpan(carriedBytes), block.Length - carriedBytes, throwOnEndOfStream: false);
             var isLast = count < block.Length;
-            var status = Utf8.ToUtf16(block.AsSpan(0, count), characters, out var valid, out _, replaceInvalidSequences: false, isFinalBlock: false);
-            feeds += block.AsSpan(0, valid).Count((byte)'\n');
-            returns += block.AsSpan(0, valid).Count((byte)'\r');
-            if (status == OperationStatus.InvalidData || (isLast && valid < count))
+            var status = Utf8.ToUtf16(block.AsSpan(0, count), characters, out var validBytes, out _, replaceInvalidSequences: false, isFinalBlock: false);
+            lineFeeds += block.AsSpan(0, validBytes).Count((byte)'\n');
+            carriageReturns += block.AsSpan(0, validBytes).Count((byte)'\r');
+            var hasLeftoverBytes = isLast && validBytes < count;
+            if (status == OperationStatus.InvalidData || hasLeftoverBytes)
             {
-                var more = new byte[BlockBytes];
-                var moreCount = text.ReadAtLeast(more, more.Length, throwOnEndOfStream: false);
-                byte[] sample = [.. block.AsSpan((block.AsSpan(0, valid).LastIndexOfAny("\r\n"u8) + 1)..count), .. more.AsSpan(0, moreCount)];
-                var isMac = returns + sample.AsSpan().Count((byte)'\r') > 2 * (feeds + sample.AsSpan().Count((byte)'\n'));
-                return new InvalidUtf8(1 + (isMac ? returns : feeds), status == OperationStatus.NeedMoreData)
+                var nextBlock = new byte[BlockBytes];
+                var nextCount = text.ReadAtLeast(nextBlock, nextBlock.Length, throwOnEndOfStream: false);
+                var lineStart = block.AsSpan(0, validBytes).LastIndexOfAny("\r\n"u8) + 1;
+                byte[] sample = [.. block.AsSpan(lineStart..count), .. nextBlock.AsSpan(0, nextCount)];
+
+                var allCarriageReturns = carriageReturns + sample.AsSpan().Count((byte)'\r');
+                var allLineFeeds = lineFeeds + sample.AsSpan().Count((byte)'\n');
+                var hasMacLines = allCarriageReturns > 2 * allLineFeeds;
+                var linesBefore = hasMacLines ? carriageReturns : lineFeeds;
+                return new InvalidUtf8(linesBefore + 1, IsCutOff: status == OperationStatus.NeedMoreData)
                 {
                     Sample = sample,
-                    HasMacLines = isMac,
+                    HasMacLines = hasMacLines,
                 };
             }
 
@@ -52,8 +58,8 @@ public sealed record InvalidUtf8(long Line, bool IsCutOff)
             }
 
             // A character may lie across the border of two blocks.
-            block.AsSpan(valid..count).CopyTo(block);
-            kept = count - valid;
+            block.AsSpan(validBytes..count).CopyTo(block);
+            carriedBytes = count - validBytes;
         }
     }
 }

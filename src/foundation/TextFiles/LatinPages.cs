@@ -14,6 +14,8 @@ internal static class LatinPages
     /// <summary>Between two readings that both look like words, a language must explain so many words more than any western one.</summary>
     private const int Margin = 3;
 
+    private const int ImplausibleAccentRun = 5;
+
     /// <summary>The letters beyond ASCII. Languages whose names often share a list share a line.</summary>
     private static readonly string[] WesternAlphabets = ["àáâãçèéêëìíîïñòóôùúûüœ", "äåæéëïöøüß", "áæðéíóöúýþ", "äõöüšž"];
 
@@ -40,61 +42,105 @@ internal static class LatinPages
     /// <returns>Null if the words are in no Latin script.</returns>
     public static Encoding? Choose(IReadOnlyList<byte[]> words, bool hasMacLines)
     {
-        var western = words.Select(Western.GetString).ToList();
-        var isMalformed = western.Count(IsMalformed) * 5 >= words.Count;
-        if (isMalformed && western.Count(word => word.Any(char.IsAsciiLetter)) * 2 < words.Count)
+        var westernWords = words.Select(Western.GetString).ToList();
+        var isMalformed = westernWords.Count(IsMalformed) * 5 >= words.Count;
+        if (isMalformed && westernWords.Count(word => word.Any(char.IsAsciiLetter)) * 2 < words.Count)
         {
             return null;
         }
 
-        string[] anyWestern = [string.Concat(WesternAlphabets)];
-        if (hasMacLines && MaxThatFit([.. words.Select(Macintosh.GetString)], anyWestern) is var onMac
-            && onMac * 10 >= words.Count * 9 && onMac >= MaxThatFit(western, anyWestern))
+        if (hasMacLines && FitsMacintosh(words, westernWords))
         {
             return Macintosh;
         }
 
         // Portuguese has õ only before e. Elsewhere it is Estonian, or the byte of Hungarian ő.
-        var plain = western.ConvertAll(word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
-        var (best, toBeat) = isMalformed ? (null, 0) : (Western, MaxThatFit(plain, WesternAlphabets) + Margin - 1);
+        var normalizedWords = westernWords.ConvertAll(word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
+        var best = isMalformed ? null : Western;
+        var scoreToBeat = isMalformed ? 0 : MaxThatFit(normalizedWords, WesternAlphabets) + Margin - 1;
         foreach (var (page, alphabets) in Others)
         {
             var encoding = Encodings.Find(page)!;
-            var read = words.Select(encoding.GetString).ToList();
-            var fitting = MaxThatFit(read, isMalformed ? [string.Concat(alphabets)] : alphabets);
-            var differing = read.Where((word, i) => word != western[i]).Count();
-            if (fitting > toBeat && fitting * 10 >= words.Count * 9 && (isMalformed || differing >= Margin))
+            var decodedWords = words.Select(encoding.GetString).ToList();
+            var allowedAlphabets = isMalformed ? [string.Concat(alphabets)] : alphabets;
+            var score = MaxThatFit(decodedWords, allowedAlphabets);
+            var differingWords = decodedWords.Where((word, i) => word != westernWords[i]).Count();
+            var canReplaceWestern = isMalformed || differingWords >= Margin;
+            if (score > scoreToBeat && IsAtLeast90Percent(score, words.Count) && canReplaceWestern)
             {
                 best = encoding;
-                toBeat = fitting;
+                scoreToBeat = score;
             }
         }
 
         return best;
     }
 
-    private static int MaxThatFit(List<string> words, string[] alphabets) => alphabets.Max(alphabet => words.Count(word =>
-        word.All(character => char.IsAscii(character) || Signs.Contains(character) || alphabet.Contains(character)
-            || alphabet.Contains(char.ToLowerInvariant(character)))
-        && !HasMisplaced(word)));
+    private static bool FitsMacintosh(IReadOnlyList<byte[]> words, List<string> westernWords)
+    {
+        string[] anyWestern = [string.Concat(WesternAlphabets)];
+        var score = MaxThatFit([.. words.Select(Macintosh.GetString)], anyWestern);
+        return IsAtLeast90Percent(score, words.Count) && score >= MaxThatFit(westernWords, anyWestern);
+    }
 
-    private static bool IsMalformed(string word) => HasMisplaced(word)
+    private static bool IsAtLeast90Percent(int count, int total) => count * 10 >= total * 9;
+
+    /// <returns>The count for the alphabet that fits best.</returns>
+    private static int MaxThatFit(List<string> words, string[] alphabets) =>
+        alphabets.Max(alphabet => words.Count(word => FitsAlphabet(word, alphabet) && !HasMisplaced(word)));
+
+    private static bool FitsAlphabet(string word, string alphabet) => word.All(character =>
+        IsLanguageNeutral(character)
+        || alphabet.Contains(character)
+        || alphabet.Contains(char.ToLowerInvariant(character)));
+
+    private static bool IsLanguageNeutral(char character) => char.IsAscii(character) || Signs.Contains(character);
+
+    private static bool IsMalformed(string word)
+    {
+        if (HasMisplaced(word))
+        {
+            return true;
+        }
+
         // Other scripts become words without any ASCII letter, or long runs of accents.
-        || (word.Where(character => !Signs.Contains(character)).Distinct().Count() >= 3 && !word.Any(char.IsAsciiLetter))
-        || Enumerable.Range(0, Math.Max(0, word.Length - 4))
-            .Any(at => word.Skip(at).Take(5).All(character => !char.IsAscii(character) && !Signs.Contains(character)));
+        var distinctLetters = word.Where(character => !Signs.Contains(character)).Distinct().Count();
+        var lacksAsciiLetters = distinctLetters >= 3 && !word.Any(char.IsAsciiLetter);
+        return lacksAsciiLetters || HasLongAccentRun(word);
+    }
+
+    private static bool HasLongAccentRun(string word)
+    {
+        var runLength = 0;
+        foreach (var character in word)
+        {
+            runLength = IsLanguageNeutral(character) ? 0 : runLength + 1;
+            if (runLength == ImplausibleAccentRun)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Whether a word has a control character, a symbol between letters, or an accented capital behind a small letter.</summary>
     private static bool HasMisplaced(string word)
     {
         for (var i = 0; i < word.Length; i++)
         {
-            var before = i > 0 ? word[i - 1] : ' ';
             var character = word[i];
-            var behind = i + 1 < word.Length ? word[i + 1] : ' ';
-            if (!char.IsAscii(character) && !Signs.Contains(character) && (char.IsControl(character)
-                || (char.IsLetter(before) && (Rare.Contains(character) || (!char.IsLetter(character) && char.IsLetter(behind))))
-                || (char.IsLower(before) && before is not ('ß' or 'µ') && char.IsUpper(character))))
+            if (IsLanguageNeutral(character))
+            {
+                continue;
+            }
+
+            var previous = i > 0 ? word[i - 1] : ' ';
+            var next = i + 1 < word.Length ? word[i + 1] : ' ';
+            var isRareAfterLetter = char.IsLetter(previous) && Rare.Contains(character);
+            var isSymbolBetweenLetters = char.IsLetter(previous) && !char.IsLetter(character) && char.IsLetter(next);
+            var isUpperAfterLower = char.IsLower(previous) && previous is not ('ß' or 'µ') && char.IsUpper(character);
+            if (char.IsControl(character) || isRareAfterLetter || isSymbolBetweenLetters || isUpperAfterLower)
             {
                 return true;
             }

@@ -19,8 +19,8 @@ public static class TextFile
     /// <exception cref="EncodingException">No encoding fits the text.</exception>
     public static string Decode(byte[] file, Comments comments, Action<string> tell)
     {
-        var text = DecodeUnicode(file, comments, out var line);
-        if (line is null)
+        var text = DecodeUnicode(file, comments, out var invalidLine);
+        if (invalidLine is null)
         {
             return WithLineFeeds(text);
         }
@@ -35,9 +35,10 @@ public static class TextFile
             throw new EncodingException($"{e.Message} {Fix}", e);
         }
 
-        var notice = guess.Notice ?? throw new EncodingException($"Line {line} is not valid {guess.Encoding.WebName}. {Fix}");
+        var notice = guess.Notice ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {Fix}");
         tell($"{notice}. If that is wrong, save it as UTF-8.");
-        return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(Encodings.FindMarked(file)?.Preamble.Length ?? 0)));
+        var preambleLength = Encodings.FindMarked(file)?.Preamble.Length ?? 0;
+        return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(preambleLength)));
     }
 
     /// <summary>Where all lines end with a carriage return alone, puts line feeds in their place. A comment would else hide the rest.</summary>
@@ -48,10 +49,10 @@ public static class TextFile
     /// <param name="tell">Receives the notice if there are invalid bytes outside of comments.</param>
     public static string DecodeSecrets(ReadOnlySpan<byte> file, Comments? comments, Action<string> tell)
     {
-        var text = DecodeUnicode(file, comments, out var line);
-        if (line is not null)
+        var text = DecodeUnicode(file, comments, out var invalidLine);
+        if (invalidLine is not null)
         {
-            tell($"Line {line} is not in UTF-8. Its letters beyond ASCII are read as U+FFFD, also in a password. {Fix}");
+            tell($"Line {invalidLine} is not in UTF-8. Its letters beyond ASCII are read as U+FFFD, also in a password. {Fix}");
         }
 
         return text;
@@ -63,8 +64,15 @@ public static class TextFile
     {
         var encoding = Encodings.FindWide(file) ?? Encoding.UTF8;
         var text = Encodings.With(encoding, Marking).GetString(file).TrimStart('\uFEFF');
-        var at = text.Contains(Invalid) ? (comments?.Blank(text) ?? text).IndexOf(Invalid) : -1;
-        invalidLine = at < 0 ? null : TextPlace.Of(text, at).Line;
+        if (!text.Contains(Invalid))
+        {
+            invalidLine = null;
+            return text;
+        }
+
+        var withoutComments = comments?.Blank(text) ?? text;
+        var position = withoutComments.IndexOf(Invalid);
+        invalidLine = position < 0 ? null : TextPlace.Of(text, position).Line;
         return text.Replace(Invalid, '\uFFFD');
     }
 

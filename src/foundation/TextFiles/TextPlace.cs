@@ -28,11 +28,13 @@ public readonly partial record struct TextPlace(int Line, int Column)
             return $"{name}line {Line}: {error}";
         }
 
-        var line = Number("line");
-        var column = Number("column");
-        return $"{name}line {Line + line - 1}{place.Groups["between"]}{(line == 1 ? Column + column - 1 : column)}: {error[place.Length..]}";
+        var line = ParseGroup("line");
+        var column = ParseGroup("column");
+        var lineInFile = Line + line - 1;
+        var columnInFile = line == 1 ? Column + column - 1 : column;
+        return $"{name}line {lineInFile}{place.Groups["between"]}{columnInFile}: {error[place.Length..]}";
 
-        int Number(string group) => int.Parse(place.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
+        int ParseGroup(string group) => int.Parse(place.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
     }
 
     [GeneratedRegex("^[Ll]ine (?<line>[0-9]{1,9})(?<between>, column |:)(?<column>[0-9]{1,9}): ")]

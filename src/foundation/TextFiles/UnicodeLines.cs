@@ -53,9 +53,23 @@ public sealed class UnicodeLines : TextReader
 
     private string? Checked(string? line)
     {
-        Line += line is null ? 0 : 1;
-        return line is null || !line.Contains(TextFile.Invalid) ? line
-            : _comments?.Blank(line).Contains(TextFile.Invalid) == false ? line.Replace(TextFile.Invalid, '\uFFFD')
-            : throw new EncodingException($"Line {Line} is not in UTF-8. {TextFile.Fix}");
+        if (line is null)
+        {
+            return null;
+        }
+
+        Line++;
+        if (!line.Contains(TextFile.Invalid))
+        {
+            return line;
+        }
+
+        var withoutComments = _comments?.Blank(line) ?? line;
+        if (withoutComments.Contains(TextFile.Invalid))
+        {
+            throw new EncodingException($"Line {Line} is not in UTF-8. {TextFile.Fix}");
+        }
+
+        return line.Replace(TextFile.Invalid, '\uFFFD');
     }
 }

@@ -24,9 +24,13 @@ public sealed class BrokerVersions
     {
         foreach (var api in served)
         {
-            if (ApiCatalog.Find(api.ApiKey) is { } known
-                && Math.Min(known.MaxVersion, api.MaxVersion) is var version
-                && version >= Math.Max(known.MinVersion, api.MinVersion))
+            if (ApiCatalog.Find(api.ApiKey) is not { } ownApi)
+            {
+                continue;
+            }
+
+            var version = Math.Min(ownApi.MaxVersion, api.MaxVersion);
+            if (version >= Math.Max(ownApi.MinVersion, api.MinVersion))
             {
                 _versions[(ApiKey)api.ApiKey] = version;
             }

@@ -43,10 +43,24 @@ public sealed class ClientSecurity
     /// The same login on behalf of another principal (<see cref="SaslOptions.ActAs"/>). A login by token or certificate cannot do
     /// that and is returned unchanged.
     /// </summary>
-    public ClientSecurity As(string principal) =>
-        _options.Sasl is { Token: null } sasl ? new ClientSecurity(_options with { Sasl = sasl with { ActAs = principal } }, _stores) : this;
+    public ClientSecurity As(string principal)
+    {
+        if (_options.Sasl is not { Token: null } sasl)
+        {
+            return this;
+        }
+
+        return new ClientSecurity(_options with { Sasl = sasl with { ActAs = principal } }, _stores);
+    }
 
     /// <inheritdoc cref="SaslClient.LogInAsync"/>
-    public async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation) =>
-        _options.Sasl is { } sasl ? await SaslClient.LogInAsync(sasl, ask, cancellation).ConfigureAwait(false) : null;
+    public async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation)
+    {
+        if (_options.Sasl is not { } sasl)
+        {
+            return null;
+        }
+
+        return await SaslClient.LogInAsync(sasl, ask, cancellation).ConfigureAwait(false);
+    }
 }

@@ -18,6 +18,7 @@ public static class Frames
         try
         {
             var writer = new ProtocolWriter(buffer);
+            // A placeholder for the length, which is known only at the end.
             writer.WriteInt32(0);
             var header = new RequestHeader
             {

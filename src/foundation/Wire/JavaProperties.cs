@@ -20,16 +20,19 @@ public static partial class JavaProperties
         var reader = new StringReader(text);
         var joined = new StringBuilder();
         var isContinued = false;
-        var number = 0;
-        var first = 0;
+        var lineNumber = 0;
+        var firstLineNumber = 0;
         while (reader.ReadLine() is { } line)
         {
-            number++;
-            first = isContinued ? first : number;
+            lineNumber++;
             line = line.TrimStart(Blanks);
-            if (!isContinued && (line.Length == 0 || line[0] is '#' or '!'))
+            if (!isContinued)
             {
-                continue;
+                firstLineNumber = lineNumber;
+                if (line.Length == 0 || line[0] is '#' or '!')
+                {
+                    continue;
+                }
             }
 
             // An even number of trailing backslashes are escaped backslashes, not a line continuation.
@@ -37,19 +40,19 @@ public static partial class JavaProperties
             joined.Append(isContinued ? line[..^1] : line);
             if (!isContinued)
             {
-                yield return (joined.ToString(), first);
+                yield return (joined.ToString(), firstLineNumber);
                 joined.Clear();
             }
         }
 
         if (isContinued)
         {
-            yield return (joined.ToString(), first);
+            yield return (joined.ToString(), firstLineNumber);
         }
     }
 
     /// <summary>A key ends at the first '=', ':' or blank that is not escaped; blanks around the separator belong to neither side.</summary>
-    private static KeyValuePair<string, string> Split(string line, int number)
+    private static KeyValuePair<string, string> Split(string line, int lineNumber)
     {
         var end = 0;
         while (end < line.Length && line[end] is not ('=' or ':' or ' ' or '\t' or '\f'))
@@ -59,8 +62,12 @@ public static partial class JavaProperties
 
         end = Math.Min(end, line.Length);
         var value = line[end..].TrimStart(Blanks);
-        value = value.Length > 0 && value[0] is '=' or ':' ? value[1..].TrimStart(Blanks) : value;
-        return new(Unescape(line[..end], number), Unescape(value, number));
+        if (value is ['=' or ':', ..])
+        {
+            value = value[1..].TrimStart(Blanks);
+        }
+
+        return new(Unescape(line[..end], lineNumber), Unescape(value, lineNumber));
     }
 
     private static string Unescape(string text, int number) => Escape().Replace(text, match => match.Groups["letter"].Value switch
@@ -69,11 +76,20 @@ public static partial class JavaProperties
         "n" => "\n",
         "r" => "\r",
         "f" => "\f",
-        "u" => match.Groups["code"] is { Success: true, Value: var code }
-            ? ((char)int.Parse(code, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ToString()
-            : throw new FormatException($"Line {number}: '\\u' begins no character. A backslash is written as two."),
+        "u" => DecodeUnicodeEscape(match.Groups["code"], number),
         var other => other,
     });
+
+    private static string DecodeUnicodeEscape(Group code, int lineNumber)
+    {
+        if (!code.Success)
+        {
+            throw new FormatException($"Line {lineNumber}: '\\u' begins no character. A backslash is written as two.");
+        }
+
+        var character = (char)int.Parse(code.Value, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        return character.ToString();
+    }
 
     [GeneratedRegex(@"\\(?:(?<letter>u)(?<code>[0-9A-Fa-f]{4})|(?<letter>.)|$)", RegexOptions.Singleline)]
     private static partial Regex Escape();

@@ -32,17 +32,17 @@ internal sealed class ResponseTimeouts(TimeProvider time)
     /// <exception cref="TimeoutException">The response took too long.</exception>
     public async ValueTask<T> WaitAsync<T>(Task<T> response, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var left = timeout;
+        var remaining = timeout;
         while (true)
         {
             try
             {
-                return await response.WaitAsync(left, time, cancellationToken).ConfigureAwait(false);
+                return await response.WaitAsync(remaining, time, cancellationToken).ConfigureAwait(false);
             }
             catch (TimeoutException) when (!response.IsFaulted)
             {
-                left = GetExtension(timeout);
-                if (left <= TimeSpan.Zero)
+                remaining = GetExtension(timeout);
+                if (remaining <= TimeSpan.Zero)
                 {
                     throw;
                 }

@@ -55,54 +55,99 @@ public sealed partial class SecretProviders
 
     private static Func<string, string, string?> WithinPaths(string name, Func<string, string?> setting, Func<string, string, string?> read)
     {
-        var allowed = Split(setting(name)).Select(AsFolder).ToList();
-        return (path, key) => path.Length == 0 ? null
-            : allowed.Count == 0 || allowed.Exists(text => AsFolder(path).StartsWith(text, StringComparison.Ordinal)) ? read(path, key)
-            : throw new UnauthorizedAccessException($"The path {path} is not among those that {name} allows.");
+        var allowedFolders = Split(setting(name)).Select(AsFolder).ToList();
+        return (path, key) =>
+        {
+            if (path.Length == 0)
+            {
+                return null;
+            }
+
+            var isAllowed = allowedFolders.Count == 0
+                || allowedFolders.Exists(folder => AsFolder(path).StartsWith(folder, StringComparison.Ordinal));
+            if (!isAllowed)
+            {
+                throw new UnauthorizedAccessException($"The path {path} is not among those that {name} allows.");
+            }
+
+            return read(path, key);
+        };
 
         static string AsFolder(string path) => Path.GetFullPath(path).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
     }
 
     private Func<string, string, string?> WithinPattern(string name, Func<string, string?> setting)
     {
+        Regex? allowlist = null;
         try
         {
-            var allowed = setting(name) is { Length: > 0 } pattern ? new Regex($@"\A(?:{pattern})\z", RegexOptions.None, MatchTimeout) : null;
-            return (_, key) => allowed?.IsMatch(key) != false
-                ? Variable(key)
-                : throw new UnauthorizedAccessException($"The variable {key} is not among those that {name} allows.");
+            if (setting(name) is { Length: > 0 } pattern)
+            {
+                allowlist = new Regex($@"\A(?:{pattern})\z", RegexOptions.None, MatchTimeout);
+            }
         }
         catch (ArgumentException e)
         {
             throw new FormatException($"{name} is no regular expression: {e.Message}", e);
         }
+
+        return (_, key) =>
+        {
+            if (allowlist is not null && !allowlist.IsMatch(key))
+            {
+                throw new UnauthorizedAccessException($"The variable {key} is not among those that {name} allows.");
+            }
+
+            return Variable(key);
+        };
     }
 
     private string ReadText(string path, Comments? comments) =>
         TextFile.DecodeSecrets(File.ReadAllBytes(path), comments, notice => _warn($"{path}: {notice}"));
 
-    private string? ReadFile(string folder, string name) =>
-        name.IndexOfAny(['/', '\\']) < 0 && File.Exists(Path.Combine(folder, name)) ? ReadText(Path.Combine(folder, name), null) : null;
+    private string? ReadFile(string folder, string name)
+    {
+        if (name.IndexOfAny(['/', '\\']) >= 0)
+        {
+            return null;
+        }
+
+        var path = Path.Combine(folder, name);
+        return File.Exists(path) ? ReadText(path, comments: null) : null;
+    }
 
     private string? ReadProperty(string path, string key)
     {
         var text = ReadText(path, Comments.Properties);
-        return KeepsBackslashes
-            ? text.Split(['\r', '\n'], StringSplitOptions.TrimEntries)
-                .Where(line => line is [not ('#' or '!' or '=' or ':'), ..])
-                .Select(line => line.Split(['=', ':'], 2, StringSplitOptions.TrimEntries))
-                .FirstOrDefault(parts => parts.Length == 2 && parts[0] == key)?[1]
-            : JavaProperties.Parse(text).LastOrDefault(pair => pair.Key == key).Value;
+        if (!KeepsBackslashes)
+        {
+            return JavaProperties.Parse(text).LastOrDefault(pair => pair.Key == key).Value;
+        }
+
+        foreach (var line in text.Split(['\r', '\n'], StringSplitOptions.TrimEntries))
+        {
+            var startsWithKey = line is [not ('#' or '!' or '=' or ':'), ..];
+            var parts = line.Split(['=', ':'], 2, StringSplitOptions.TrimEntries);
+            if (startsWithKey && parts.Length == 2 && parts[0] == key)
+            {
+                return parts[1];
+            }
+        }
+
+        return null;
     }
 
     private string Find(Match match)
     {
+        if (!_byName.TryGetValue(match.Groups["provider"].Value, out var read))
+        {
+            return match.Value;
+        }
+
         string? secret;
         try
         {
-            secret = _byName.TryGetValue(match.Groups["provider"].Value, out var read)
-                ? read(match.Groups["path"].Value, match.Groups["key"].Value)
-                : match.Value;
+            secret = read(match.Groups["path"].Value, match.Groups["key"].Value);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -22,13 +22,14 @@ public sealed record SecurityOptions
     public static SecurityOptions From(Func<string, string?> setting)
     {
         var protocol = setting("security.protocol")?.ToUpperInvariant() ?? "PLAINTEXT";
-        return protocol is "PLAINTEXT" or "SSL" or "SASL_PLAINTEXT" or "SASL_SSL"
-            ? new SecurityOptions
-            {
-                Tls = protocol.EndsWith("SSL", StringComparison.Ordinal) ? TlsOptions.From(setting) : null,
-                Sasl = protocol.StartsWith("SASL", StringComparison.Ordinal) ? SaslOptions.From(setting) : null,
-            }
-            : throw new FormatException($"security.protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not '{protocol}'.");
+        if (protocol is not ("PLAINTEXT" or "SSL" or "SASL_PLAINTEXT" or "SASL_SSL"))
+        {
+            throw new FormatException($"security.protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not '{protocol}'.");
+        }
+
+        var tls = protocol.EndsWith("SSL", StringComparison.Ordinal) ? TlsOptions.From(setting) : null;
+        var sasl = protocol.StartsWith("SASL", StringComparison.Ordinal) ? SaslOptions.From(setting) : null;
+        return new SecurityOptions { Tls = tls, Sasl = sasl };
     }
 
     /// <summary>Reads a <c>.properties</c> file of a Kafka client.</summary>

@@ -54,29 +54,33 @@ public sealed class WireConnection : IBrokerConnection
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation, ClientSecurity? security = null)
     {
         var socket = SocketOptions.CreateWithoutDelay();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            await socket.ConnectAsync(host, port, limit.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(host, port, deadline.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             socket.Dispose();
             cancellation.ThrowIfCancellationRequested();
-            throw e is SocketException
-                ? new IOException($"{host}:{port} cannot be reached: {e.Message}", e)
-                : new TimeoutException($"{host}:{port} did not respond within {timeout}.", e);
+            if (e is SocketException)
+            {
+                throw new IOException($"{host}:{port} cannot be reached: {e.Message}", e);
+            }
+
+            throw new TimeoutException($"{host}:{port} did not respond within {timeout}.", e);
         }
 
-        var connection = new WireConnection(
-            await SecureAsync(socket, host, port, timeout, security, cancellation, limit.Token).ConfigureAwait(false), clientId, security);
+        var stream = await SecureAsync(socket, host, port, timeout, security, cancellation, deadline.Token)
+            .ConfigureAwait(false);
+        var connection = new WireConnection(stream, clientId, security);
         try
         {
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                await connection.LogInFirstAsync(limit.Token).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+                await connection.LogInFirstAsync(deadline.Token).WaitAsync(timeout, cancellation).ConfigureAwait(false);
             }
 
             return connection;
@@ -116,12 +120,12 @@ public sealed class WireConnection : IBrokerConnection
 
     private static async Task<Stream> SecureAsync(
         Socket socket, string host, int port, TimeSpan timeout, ClientSecurity? security, CancellationToken cancellation,
-        CancellationToken limit)
+        CancellationToken deadline)
     {
         var plain = new NetworkStream(socket, ownsSocket: true);
         try
         {
-            return security is null ? plain : await security.SecureAsync(plain, host, limit).ConfigureAwait(false);
+            return security is null ? plain : await security.SecureAsync(plain, host, deadline).ConfigureAwait(false);
         }
         catch (IOException e)
         {
@@ -186,9 +190,9 @@ public sealed class WireConnection : IBrokerConnection
         }
         catch (TimeoutException)
         {
-            var late = new TimeoutException($"The broker did not respond to {key} within {timeout}.");
-            End(late);
-            throw late;
+            var timeoutError = new TimeoutException($"The broker did not respond to {key} within {timeout}.");
+            End(timeoutError);
+            throw timeoutError;
         }
 
         try
@@ -278,8 +282,9 @@ public sealed class WireConnection : IBrokerConnection
                 throw new InvalidDataException($"The broker announces a response of {length} bytes.");
             }
 
-            var frame = await FillAsync(buffer.AsMemory(start, Math.Min(length, end - start)), length).ConfigureAwait(false);
-            start += Math.Min(length, end - start);
+            var bufferedBytes = Math.Min(length, end - start);
+            var frame = await FillAsync(buffer.AsMemory(start, bufferedBytes), length).ConfigureAwait(false);
+            start += bufferedBytes;
             OnResponse(frame, length);
         }
     }
@@ -321,13 +326,20 @@ public sealed class WireConnection : IBrokerConnection
     {
         lock (_pending)
         {
-            return _pending.Count == 0 ? "The broker closed the connection."
-                : _results == 0 && _security is not { HasTls: true }
-                    ? "The broker closed the connection without a response, as one does that expects TLS (security.protocol=SSL or SASL_SSL)."
-                : _results == 1 && _security is not { LogsIn: true }
-                    ? "The broker closed the connection at the first request, "
-                    + "as one does that expects authentication (security.protocol=SASL_SSL or SASL_PLAINTEXT)."
-                : "The broker closed the connection.";
+            var isAwaitingResponse = _pending.Count > 0;
+            if (isAwaitingResponse && _results == 0 && _security is not { HasTls: true })
+            {
+                return "The broker closed the connection without a response, as one does that expects TLS (security.protocol=SSL or SASL_SSL).";
+            }
+
+            // The first response is that to ApiVersions, which needs no login.
+            if (isAwaitingResponse && _results == 1 && _security is not { LogsIn: true })
+            {
+                return "The broker closed the connection at the first request, "
+                    + "as one does that expects authentication (security.protocol=SASL_SSL or SASL_PLAINTEXT).";
+            }
+
+            return "The broker closed the connection.";
         }
     }
 
@@ -370,12 +382,17 @@ public sealed class WireConnection : IBrokerConnection
         }
 
         _stream.Dispose();
-        foreach (var otherPending in pending)
+        foreach (var request in pending)
         {
             // A new exception for each request, because throwing an exception writes a stack trace into it.
-            otherPending.SetException(reason is TimeoutException
-                ? new TimeoutException(reason.Message, reason)
-                : new IOException($"The connection to the broker is lost: {reason.Message}", reason));
+            if (reason is TimeoutException)
+            {
+                request.SetException(new TimeoutException(reason.Message, reason));
+            }
+            else
+            {
+                request.SetException(new IOException($"The connection to the broker is lost: {reason.Message}", reason));
+            }
         }
 
         return reason;

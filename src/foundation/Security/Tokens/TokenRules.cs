@@ -26,19 +26,20 @@ public sealed record TokenRules
 
     internal TokenValidation Validate(JsonWebToken token, DateTimeOffset now)
     {
-        if (!token.TryTime("exp", out var expires) || !token.TryTime("nbf", out var begins) || !token.TryTime("iat", out _) || expires is null)
+        if (!token.TryTime("exp", out var expires) || !token.TryTime("nbf", out var notBefore) || !token.TryTime("iat", out _) || expires is null)
         {
             return TokenValidation.Reject("the token has no time at which it expires (exp), or one of its times is no number");
         }
 
-        if (expires + ClockSkew <= now)
+        var validUntil = expires.Value + ClockSkew;
+        if (validUntil <= now)
         {
             return TokenValidation.Reject($"the token expired at {expires:u}");
         }
 
-        if (begins - ClockSkew > now)
+        if (notBefore is { } validFrom && validFrom - ClockSkew > now)
         {
-            return TokenValidation.Reject($"the token is valid from {begins:u}, and the broker's clock has {now:u}");
+            return TokenValidation.Reject($"the token is valid from {notBefore:u}, and the broker's clock has {now:u}");
         }
 
         if (Issuer is not null && token.Text("iss") != Issuer)
@@ -57,25 +58,41 @@ public sealed record TokenRules
         }
 
         // A token that passed without its groups would escape the rules that deny them.
-        if ((GroupsClaim is null ? [] : token.Names(GroupsClaim)) is not { } groups)
+        var groups = GroupsClaim is null ? [] : token.Names(GroupsClaim);
+        if (groups is null)
         {
             return TokenValidation.Reject($"the token does not list its groups as texts ({GroupsClaim})");
         }
 
-        return token.Text(SubjectClaim) is { Length: > 0 } user
-            ? new TokenValidation(Principal.User(user).In(groups), expires.Value + ClockSkew, null)
-            : TokenValidation.Reject($"the token names no user ({SubjectClaim})");
+        if (token.Text(SubjectClaim) is not { Length: > 0 } user)
+        {
+            return TokenValidation.Reject($"the token names no user ({SubjectClaim})");
+        }
+
+        return new TokenValidation(Principal.User(user).In(groups), validUntil, null);
     }
 }
 
 /// <summary>Tokens without a signature: every client can make its own. For development.</summary>
 public sealed class UnsecuredTokens(TokenRules rules, TimeProvider time) : ITokens
 {
-    public ValueTask<TokenValidation> ValidateAsync(string token, CancellationToken cancellation) => new(
-        !JsonWebToken.TryParse(token, out var parsed) ? TokenValidation.Reject("the token is no JSON Web Token")
-        : parsed.Algorithm != "none" || parsed.Signature.Length > 0
-            ? TokenValidation.Reject("the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url")
-        : rules.Validate(parsed, time.GetUtcNow()));
+    public ValueTask<TokenValidation> ValidateAsync(string token, CancellationToken cancellation) =>
+        new(ValidateToken(token));
+
+    private TokenValidation ValidateToken(string token)
+    {
+        if (!JsonWebToken.TryParse(token, out var parsed))
+        {
+            return TokenValidation.Reject("the token is no JSON Web Token");
+        }
+
+        if (parsed.Algorithm != "none" || parsed.Signature.Length > 0)
+        {
+            return TokenValidation.Reject("the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url");
+        }
+
+        return rules.Validate(parsed, time.GetUtcNow());
+    }
 }
 
 /// <summary>Tokens that an issuer has signed, as those of OpenID Connect.</summary>
@@ -94,9 +111,17 @@ public sealed class SignedTokens(JsonWebKeys keys, TokenRules rules, TimeProvide
             return TokenValidation.Reject("the token is not signed in a way that the broker accepts: RS, PS and ES with 256, 384 or 512");
         }
 
-        var (candidates, wrong) = await keys.FindAsync(parsed.KeyId, cancellation).ConfigureAwait(false);
-        return wrong is not null ? TokenValidation.Reject(wrong)
-            : candidates.Any(key => key.Verifies(algorithm, parsed.Signed, parsed.Signature)) ? rules.Validate(parsed, time.GetUtcNow())
-            : TokenValidation.Reject("the token's signature is not by a key of its issuer");
+        var (candidates, problem) = await keys.FindAsync(parsed.KeyId, cancellation).ConfigureAwait(false);
+        if (problem is not null)
+        {
+            return TokenValidation.Reject(problem);
+        }
+
+        if (!candidates.Any(key => key.Verifies(algorithm, parsed.Signed, parsed.Signature)))
+        {
+            return TokenValidation.Reject("the token's signature is not by a key of its issuer");
+        }
+
+        return rules.Validate(parsed, time.GetUtcNow());
     }
 }

@@ -25,9 +25,11 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     public MirrorSettings(IReadOnlyDictionary<string, string> all)
     {
         All = all.ToImmutableSortedDictionary(StringComparer.Ordinal);
-        (_topics, _excludedTopics) = (new(() => PatternOf("topics")), new(() => PatternOf("topics.exclude")));
+        _topics = new(() => PatternOf("topics"));
+        _excludedTopics = new(() => PatternOf("topics.exclude"));
         _topicParts = new(() => [.. PartsOf("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
-        (_groups, _excludedGroups) = (new(() => PatternOf("groups")), new(() => PatternOf("groups.exclude")));
+        _groups = new(() => PatternOf("groups"));
+        _excludedGroups = new(() => PatternOf("groups.exclude"));
         _readerGroups = new(() => PatternOf("groups.readers"));
         _writerGroups = new(() => PatternOf("groups.writers"));
     }
@@ -67,11 +69,13 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     public string? SqlServiceId => Find("sql.service.id");
 
     /// <summary>A value as people may see it: null for a secret, and addresses without their logins.</summary>
-    public static string? Shown(string name, string value) =>
-        Redactor.IsSecretName(name) || name.Contains("header", StringComparison.OrdinalIgnoreCase)
-        || Array.Exists(SecretEnds, end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase))
-            ? null
-            : Redactor.Hide(LoginInSetting().Replace(value, "://"));
+    public static string? Shown(string name, string value)
+    {
+        var isSecret = Redactor.IsSecretName(name)
+            || name.Contains("header", StringComparison.OrdinalIgnoreCase)
+            || Array.Exists(SecretEnds, suffix => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase));
+        return isSecret ? null : Redactor.Hide(LoginInSetting().Replace(value, "://"));
+    }
 
     /// <summary>The value of a setting; null if it is not set, or empty.</summary>
     public string? Find(string name) => All.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
@@ -80,10 +84,16 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <remarks>
     /// The topics of coordinators and of the schema registry are never chosen. Those of other services are chosen only by their exact names.
     /// </remarks>
-    public bool TakesTopic(string name) =>
-        !name.StartsWith("__", StringComparison.Ordinal) && name != "_schemas"
-        && (ServiceTopic().IsMatch(name) ? _topicParts.Value.Exists(part => part.Text == name) : _topics.Value.IsMatch(name))
-        && !_excludedTopics.Value.IsMatch(name);
+    public bool TakesTopic(string name)
+    {
+        if (name.StartsWith("__", StringComparison.Ordinal) || name == "_schemas")
+        {
+            return false;
+        }
+
+        var isIncluded = ServiceTopic().IsMatch(name) ? IsListedByExactName(name) : _topics.Value.IsMatch(name);
+        return isIncluded && !_excludedTopics.Value.IsMatch(name);
+    }
 
     /// <summary>The patterns of <c>topics</c> that choose none of some names. They may be mistyped.</summary>
     public IEnumerable<string> PatternsWithout(IReadOnlyCollection<string> topics) =>
@@ -104,6 +114,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     {
         try
         {
+            // Reading a value parses its setting.
             _ = (Security, MaxBytesPerSecond, SwitchQuiet, GroupsWait, _topics.Value, _excludedTopics.Value, _groups.Value, _excludedGroups.Value);
             _ = (_readerGroups.Value, _writerGroups.Value);
         }
@@ -112,25 +123,61 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
             return Hide(e.Message);
         }
 
-        string[] services = ["schemas.url", "connect.url"];
-        return Servers.Length == 0 ? "bootstrap.servers must name brokers of the source."
-            : Servers.Contains("://", StringComparison.Ordinal) ? "bootstrap.servers takes addresses such as kafka1:9092, without a scheme."
-            : Find("topics") is null ? "topics must say which topics to copy."
-            : Find("access") is not (null or "true" or "false") ? "access is true or false."
-            : Array.Find(services, name => Find(name) is { } url && !IsHttp(url)) is { } wrong
-                ? $"{wrong} takes a URL that begins with http:// or https://."
-            : null;
+        if (Servers.Length == 0)
+        {
+            return "bootstrap.servers must name brokers of the source.";
+        }
+
+        if (Servers.Contains("://", StringComparison.Ordinal))
+        {
+            return "bootstrap.servers takes addresses such as kafka1:9092, without a scheme.";
+        }
+
+        if (Find("topics") is null)
+        {
+            return "topics must say which topics to copy.";
+        }
+
+        if (Find("access") is not (null or "true" or "false"))
+        {
+            return "access is true or false.";
+        }
+
+        string[] urlSettings = ["schemas.url", "connect.url"];
+        foreach (var name in urlSettings)
+        {
+            if (Find(name) is { } url && !IsHttp(url))
+            {
+                return $"{name} takes a URL that begins with http:// or https://.";
+            }
+        }
+
+        return null;
     }
 
     /// <summary>A text, such as the message of an error, without the secrets of these settings.</summary>
-    public string Hide(string text) => LoginInUrl().Replace(
-        All.Where(pair => pair.Value.Length > 3)
-            .Aggregate(text, (rest, pair) => rest.Replace(pair.Value, Shown(pair.Key, pair.Value) ?? "(hidden)", StringComparison.Ordinal)),
-        "://");
+    public string Hide(string text)
+    {
+        foreach (var (name, value) in All.Where(pair => pair.Value.Length > 3))
+        {
+            text = text.Replace(value, Shown(name, value) ?? "(hidden)", StringComparison.Ordinal);
+        }
+
+        return LoginInUrl().Replace(text, "://");
+    }
 
     /// <summary>These settings with some of them changed. A null value removes a setting.</summary>
-    public MirrorSettings With(IEnumerable<KeyValuePair<string, string?>> changes) => new(changes.Aggregate(
-        All.ToImmutableDictionary(), (all, pair) => pair.Value is null ? all.Remove(pair.Key) : all.SetItem(pair.Key, pair.Value)));
+    public MirrorSettings With(IEnumerable<KeyValuePair<string, string?>> changes)
+    {
+        ArgumentNullException.ThrowIfNull(changes);
+        var settings = All.ToImmutableDictionary();
+        foreach (var (name, value) in changes)
+        {
+            settings = value is null ? settings.Remove(name) : settings.SetItem(name, value);
+        }
+
+        return new MirrorSettings(settings);
+    }
 
     /// <inheritdoc/>
     public bool Equals(MirrorSettings? other) => other is not null && (ReferenceEquals(this, other) || All.SequenceEqual(other.All));
@@ -157,6 +204,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     [GeneratedRegex(@",(?![^{\[]*[}\]])")]
     private static partial Regex Separator();
 
+    private bool IsListedByExactName(string topic) => _topicParts.Value.Exists(part => part.Text == topic);
+
     private IEnumerable<string> PartsOf(string name) => Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
 
     private NamePatterns PatternOf(string name)
@@ -171,7 +220,19 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         }
     }
 
-    private long? Number(string name, long max) => Find(name) is not { } text ? null
-        : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 && number <= max ? number
-        : throw new FormatException($"{name} is a number from 1 to {max}, not '{text}'.");
+    private long? Number(string name, long max)
+    {
+        if (Find(name) is not { } text)
+        {
+            return null;
+        }
+
+        var isNumber = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        if (!isNumber || number <= 0 || number > max)
+        {
+            throw new FormatException($"{name} is a number from 1 to {max}, not '{text}'.");
+        }
+
+        return number;
+    }
 }

@@ -42,10 +42,10 @@ public enum MirrorAction : sbyte
     /// <summary>Removes a mirror.</summary>
     Stop = 4,
 
-    /// <summary>Begins a switch.</summary>
+    /// <summary>Begins a cutover.</summary>
     Switch = 5,
 
-    /// <summary>Begins or finishes the way back.</summary>
+    /// <summary>Begins or finishes a failback.</summary>
     Return = 6,
 
     /// <summary>Creates mirrored topics. Only a mirror's supervisor may ask for this action and the following ones.</summary>

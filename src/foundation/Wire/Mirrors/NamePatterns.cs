@@ -15,15 +15,17 @@ internal sealed partial class NamePatterns
     /// <exception cref="NotSupportedException">A pattern needs backtracking, or is too large.</exception>
     public NamePatterns(IEnumerable<string> patterns)
     {
-        var byPlainness = patterns.ToLookup(PlainName().IsMatch);
-        _names = byPlainness[true].GroupBy(name => (name.Length, string.Join(',', DotsIn(name))))
+        var byIsPlainName = patterns.ToLookup(PlainName().IsMatch);
+        _names = byIsPlainName[true].GroupBy(name => (name.Length, string.Join(',', DotsIn(name))))
             .ToLookup(shape => shape.Key.Length, shape => (DotsIn(shape.First()), shape.ToHashSet()));
-        // Each is parsed alone first, so that a stray parenthesis cannot reach out of its group.
-        _expressions = Compile([.. byPlainness[false].Select(pattern => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})")]);
+        _expressions = Compile([.. byIsPlainName[false].Select(ToAlternative)]);
     }
 
     public bool IsMatch(string name) =>
         _names[name.Length].Any(shape => shape.Names.Contains(WithDots(name, shape.Dots))) || _expressions.Exists(regex => regex.IsMatch(name));
+
+    /// <summary>Parses the pattern alone first, so that a stray parenthesis cannot reach out of its group.</summary>
+    private static string ToAlternative(string pattern) => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})";
 
     private static int[] DotsIn(string name) => [.. Enumerable.Range(0, name.Length).Where(index => name[index] == '.')];
 
@@ -40,10 +42,15 @@ internal sealed partial class NamePatterns
 
     private static List<Regex> Compile(string[] patterns)
     {
+        if (patterns.Length == 0)
+        {
+            return [];
+        }
+
         try
         {
             var anyOf = $@"\A(?:{string.Join('|', patterns)})\z";
-            return patterns.Length == 0 ? [] : [new(anyOf, RegexOptions.NonBacktracking | RegexOptions.Singleline)];
+            return [new Regex(anyOf, RegexOptions.NonBacktracking | RegexOptions.Singleline)];
         }
         catch (NotSupportedException) when (patterns.Length > 1)
         {

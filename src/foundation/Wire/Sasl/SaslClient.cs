@@ -25,38 +25,55 @@ public static class SaslClient
     /// <exception cref="LoginRefusedException">The broker refuses the login. The message contains the broker's reason.</exception>
     public static async Task<TimeSpan?> LogInAsync(SaslOptions options, SoleRequest ask, CancellationToken cancellation)
     {
-        var offered = (SaslHandshakeResponse)await ask(ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism })
+        var handshake = (SaslHandshakeResponse)await ask(ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism })
             .ConfigureAwait(false);
-        if (offered.ErrorCode != ErrorCode.None)
+        if (handshake.ErrorCode == ErrorCode.UnsupportedSaslMechanism)
         {
-            throw new LoginRefusedException(offered.ErrorCode == ErrorCode.UnsupportedSaslMechanism
-                ? $"The broker does not take {options.Mechanism}: it takes {string.Join(", ", offered.Mechanisms)}."
-                : $"The broker has no authentication at this address ({offered.ErrorCode}): connect without SASL, or to another listener.");
+            throw new LoginRefusedException(
+                $"The broker does not take {options.Mechanism}: it takes {string.Join(", ", handshake.Mechanisms)}.");
+        }
+
+        if (handshake.ErrorCode != ErrorCode.None)
+        {
+            throw new LoginRefusedException(
+                $"The broker has no authentication at this address ({handshake.ErrorCode}): connect without SASL, or to another listener.");
         }
 
         if (options.Mechanism.StartsWith("SCRAM", StringComparison.Ordinal))
         {
             var scram = new ScramClient(options);
             var challenge = await SendAsync(scram.First()).ConfigureAwait(false);
-            var last = await SendAsync(scram.Final(challenge.AuthBytes.Span)).ConfigureAwait(false);
-            scram.Verify(last.AuthBytes.Span);
-            return LifetimeOf(last);
+            var serverFinal = await SendAsync(scram.Final(challenge.AuthBytes.Span)).ConfigureAwait(false);
+            scram.Verify(serverFinal.AuthBytes.Span);
+            return LifetimeOf(serverFinal);
         }
 
-        var result = await SendAsync(options.Mechanism == Bearer
-            ? await BearerAsync(options, cancellation).ConfigureAwait(false)
-            : Encoding.UTF8.GetBytes($"{options.ActAs}\0{options.User}\0{options.Password}")).ConfigureAwait(false);
+        byte[] credentials;
+        if (options.Mechanism == Bearer)
+        {
+            credentials = await BearerAsync(options, cancellation).ConfigureAwait(false);
+        }
+        else
+        {
+            credentials = Encoding.UTF8.GetBytes($"{options.ActAs}\0{options.User}\0{options.Password}");
+        }
+
+        var result = await SendAsync(credentials).ConfigureAwait(false);
         return LifetimeOf(result);
 
         async Task<SaslAuthenticateResponse> SendAsync(byte[] message)
         {
             var response = (SaslAuthenticateResponse)await ask(ApiKey.SaslAuthenticate, new SaslAuthenticateRequest { AuthBytes = message })
                 .ConfigureAwait(false);
-            return response.ErrorCode == ErrorCode.None
-                ? response
-                : throw new LoginRefusedException(
-                    $"The broker refuses the authentication of {(options.User.Length > 0 ? $"'{options.User}'" : "this client")} "
-                    + $"by {options.Mechanism}: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
+            if (response.ErrorCode != ErrorCode.None)
+            {
+                var subject = options.User.Length > 0 ? $"'{options.User}'" : "this client";
+                var reason = response.ErrorMessage ?? response.ErrorCode.ToString();
+                throw new LoginRefusedException(
+                    $"The broker refuses the authentication of {subject} by {options.Mechanism}: {reason}");
+            }
+
+            return response;
         }
     }
 
@@ -68,7 +85,8 @@ public static class SaslClient
         var provider = options.Token ?? throw new InvalidOperationException("OAUTHBEARER needs SaslOptions.Token.");
         try
         {
-            return Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {await provider(cancellation).ConfigureAwait(false)}\u0001\u0001");
+            var token = await provider(cancellation).ConfigureAwait(false);
+            return Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001");
         }
         catch (Exception e) when (e is not IOException)
         {

@@ -68,9 +68,9 @@ public sealed partial record SaslOptions
         var options = new Dictionary<string, string>();
         foreach (Match option in JaasOption().Matches(jaas))
         {
-            options[option.Groups["name"].Value] = option.Groups["quoted"] is { Success: true } quoted
-                ? Escape().Replace(quoted.Value, "$1")
-                : option.Groups["bare"].Value;
+            var quoted = option.Groups["quoted"];
+            var value = quoted.Success ? Escape().Replace(quoted.Value, "$1") : option.Groups["bare"].Value;
+            options[option.Groups["name"].Value] = value;
         }
 
         return options;

@@ -36,17 +36,19 @@ internal sealed class ScramClient(SaslOptions options)
         }
 
         var length = _hash == HashAlgorithmName.SHA256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;
-        var salted = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(options.Password), salt.AsSpan(0, saltLength), iterations, _hash, length);
+        var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(options.Password), salt.AsSpan(0, saltLength), iterations, _hash, length);
         var withoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Header))},r={nonce}";
-        var exchanged = Encoding.UTF8.GetBytes($"{FirstBare},{text},{withoutProof}");
-        var clientKey = Mac(salted, "Client Key"u8);
-        var proof = Mac(CryptographicOperations.HashData(_hash, clientKey), exchanged);
+        var authMessage = Encoding.UTF8.GetBytes($"{FirstBare},{text},{withoutProof}");
+        var clientKey = Mac(saltedPassword, "Client Key"u8);
+        var storedKey = CryptographicOperations.HashData(_hash, clientKey);
+        var proof = Mac(storedKey, authMessage);
         for (var i = 0; i < proof.Length; i++)
         {
             proof[i] ^= clientKey[i];
         }
 
-        _serverSignature = Mac(Mac(salted, "Server Key"u8), exchanged);
+        var serverKey = Mac(saltedPassword, "Server Key"u8);
+        _serverSignature = Mac(serverKey, authMessage);
         return Encoding.UTF8.GetBytes($"{withoutProof},p={Convert.ToBase64String(proof)}");
     }
 

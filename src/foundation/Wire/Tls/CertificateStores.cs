@@ -88,23 +88,21 @@ public sealed class CertificateStores
         }
     }
 
-    private static string Describe(LoadedCertificates certificates) =>
-        certificates.Identity?.TargetCertificate is { } own
-            ? $"the certificate {own.Subject}, valid until {own.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC"
-            : "its certificates";
+    private static string Describe(LoadedCertificates certificates)
+    {
+        if (certificates.Identity?.TargetCertificate is not { } identity)
+        {
+            return "its certificates";
+        }
+
+        return $"the certificate {identity.Subject}, valid until {identity.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC";
+    }
 
     private LoadedCertificates Load() => new(LoadIdentity(), LoadTrusted());
 
     private SslStreamCertificateContext? LoadIdentity()
     {
-        var contents = (_keyFile, _options.KeyPem) switch
-        {
-            ({ } file, _) => Read(_options.KeyStoreFile!, () => StoreContents.Read(file, _options.KeyStorePassword, _options.KeyPassword)),
-            (null, { } key) => Read(
-                "in ssl.keystore.key",
-                () => StoreContents.Read(Encoding.UTF8.GetBytes($"{_options.CertificatePem}\n{key}"), null, _options.KeyPassword)),
-            _ => null,
-        };
+        var contents = ParseKeyStore();
         if (contents is null)
         {
             return null;
@@ -121,18 +119,43 @@ public sealed class CertificateStores
         return SslStreamCertificateContext.Create(identity, contents.Certificates, offline: true);
     }
 
-    private X509Certificate2Collection? LoadTrusted() => (_trustFile, _options.TrustedPem) switch
+    private StoreContents? ParseKeyStore()
     {
-        ({ } file, _) => Read(_options.TrustStoreFile!, () => StoreContents.Read(file, _options.TrustStorePassword, null)).Certificates,
-        (null, { } pem) => Read("in ssl.truststore.certificates", () => StoreContents.Read(Encoding.UTF8.GetBytes(pem), null, null)).Certificates,
-        _ => null,
-    };
+        if (_keyFile is { } file)
+        {
+            return ParseStore(_options.KeyStoreFile!, file, _options.KeyStorePassword, _options.KeyPassword);
+        }
 
-    private static StoreContents Read(string name, Func<StoreContents> read)
+        if (_options.KeyPem is { } key)
+        {
+            var pem = Encoding.UTF8.GetBytes($"{_options.CertificatePem}\n{key}");
+            return ParseStore("in ssl.keystore.key", pem, keyPassword: _options.KeyPassword);
+        }
+
+        return null;
+    }
+
+    private X509Certificate2Collection? LoadTrusted()
+    {
+        if (_trustFile is { } file)
+        {
+            return ParseStore(_options.TrustStoreFile!, file, _options.TrustStorePassword).Certificates;
+        }
+
+        if (_options.TrustedPem is { } pem)
+        {
+            return ParseStore("in ssl.truststore.certificates", Encoding.UTF8.GetBytes(pem)).Certificates;
+        }
+
+        return null;
+    }
+
+    private static StoreContents ParseStore(
+        string name, byte[] content, string? password = null, string? keyPassword = null)
     {
         try
         {
-            return read();
+            return StoreContents.Read(content, password, keyPassword);
         }
         catch (FormatException e)
         {

@@ -13,7 +13,7 @@ public static class ClientTls
     /// <exception cref="IOException">The two sides cannot agree. The message says why.</exception>
     public static async Task<Stream> OpenAsync(Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
     {
-        string? error = null;
+        string? certificateProblem = null;
         var options = stores.Options;
         var certificates = stores.Current;
         var tls = new SslStream(plain);
@@ -29,8 +29,12 @@ public static class ClientTls
                     CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
                     CipherSuitesPolicy = SuitesOf(options),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (error = PeerCertificate.WhyRefused(
-                            certificate as X509Certificate2, chain, errors, certificates.Trusted, options.CheckHostName ? host : null)) is null,
+                    {
+                        var expectedHost = options.CheckHostName ? host : null;
+                        certificateProblem = PeerCertificate.WhyRefused(
+                            certificate as X509Certificate2, chain, errors, certificates.Trusted, expectedHost);
+                        return certificateProblem is null;
+                    },
                 },
                 cancellation).ConfigureAwait(false);
             return tls;
@@ -38,13 +42,7 @@ public static class ClientTls
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             await tls.DisposeAsync().ConfigureAwait(false);
-            throw new IOException(
-                error is not null ? $"the server is not trusted: {error}"
-                    : e is IOException
-                        ? "the server ended the connection while TLS was set up: "
-                        + $"it may have no TLS there, or refuse this client's certificate ({e.Message.TrimEnd('.')})"
-                    : $"TLS cannot be set up: {(e.InnerException ?? e).Message.TrimEnd('.')}",
-                e);
+            throw new IOException(DescribeHandshakeFailure(e, certificateProblem), e);
         }
         catch
         {
@@ -55,7 +53,35 @@ public static class ClientTls
 
     /// <summary>The cipher suites that the options allow.</summary>
     /// <returns>Null for the system's default cipher suites.</returns>
-    public static CipherSuitesPolicy? SuitesOf(TlsOptions options) => options.CipherSuites.Count == 0 ? null
-        : OperatingSystem.IsLinux() ? new CipherSuitesPolicy(options.CipherSuites)
-        : throw new PlatformNotSupportedException("ssl.cipher.suites works only on Linux: elsewhere the system decides.");
+    public static CipherSuitesPolicy? SuitesOf(TlsOptions options)
+    {
+        if (options.CipherSuites.Count == 0)
+        {
+            return null;
+        }
+
+        if (!OperatingSystem.IsLinux())
+        {
+            throw new PlatformNotSupportedException("ssl.cipher.suites works only on Linux: elsewhere the system decides.");
+        }
+
+        return new CipherSuitesPolicy(options.CipherSuites);
+    }
+
+    private static string DescribeHandshakeFailure(Exception error, string? certificateProblem)
+    {
+        if (certificateProblem is not null)
+        {
+            return $"the server is not trusted: {certificateProblem}";
+        }
+
+        if (error is IOException)
+        {
+            return "the server ended the connection while TLS was set up: "
+                + $"it may have no TLS there, or refuse this client's certificate ({error.Message.TrimEnd('.')})";
+        }
+
+        var cause = error.InnerException ?? error;
+        return $"TLS cannot be set up: {cause.Message.TrimEnd('.')}";
+    }
 }

@@ -9,9 +9,21 @@ namespace Milena.Wire;
 
 /// <summary>Reads JKS, the key store format of older Java versions, which Kafka's settings still have as their default.</summary>
 /// <remarks>
-/// Big-endian: magic u32, version u32, number of entries u32, the entries, and a SHA-1 over the password, a fixed text and all earlier bytes. An
-/// entry is: kind u32 (1 a key, 2 a certificate), alias, date i64; a key also has its encrypted bytes and the number of its certificates. Strings
-/// have a u16 length, byte arrays a u32 length. In version 2, a certificate is preceded by its type.
+/// Numbers are big-endian. Strings have a u16 length, byte arrays a u32 length.
+/// <code>
+/// Part         Type     Field
+/// Header       u32      magic
+///              u32      version
+///              u32      number of entries
+/// Entry        u32      kind: 1 for a key, 2 for a certificate
+///              string   alias
+///              i64      date
+///              bytes    encrypted key (only for a key)
+///              u32      number of certificates (only for a key; otherwise there is one)
+/// Certificate  string   type (only in version 2)
+///              bytes    content
+/// Trailer      SHA-1    over the password, a fixed text and all earlier bytes
+/// </code>
 /// </remarks>
 [SuppressMessage("Security", "CA5350:Do Not Use Weak Cryptographic Algorithms",
     Justification = "The format is defined by SHA-1, and nothing is written in it.")]
@@ -19,23 +31,27 @@ internal ref struct JavaKeyStore
 {
     private const uint Magic = 0xFEEDFEED;
     private const uint KeyEntry = 1;
+    private const int HeaderBytes = 12;
     private const int DigestBytes = 20;
     private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
 
     private ReadOnlySpan<byte> _rest;
 
     public static bool IsMeantBy(ReadOnlySpan<byte> content) =>
-        content.Length > 12 + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
+        content.Length > HeaderBytes + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
 
     /// <param name="password">Null to read certificates without the integrity check.</param>
     /// <exception cref="FormatException">It cannot be read, or the password is wrong.</exception>
     public static StoreContents Read(ReadOnlySpan<byte> content, string? password, string? keyPassword)
     {
         var body = content[..^DigestBytes];
-        if (password is not null
-            && !SHA1.HashData([.. Bytes(password), .. "Mighty Aphrodite"u8, .. body]).AsSpan().SequenceEqual(content[^DigestBytes..]))
+        if (password is not null)
         {
-            throw new FormatException("its password is wrong");
+            var digest = SHA1.HashData([.. Bytes(password), .. "Mighty Aphrodite"u8, .. body]);
+            if (!digest.AsSpan().SequenceEqual(content[^DigestBytes..]))
+            {
+                throw new FormatException("its password is wrong");
+            }
         }
 
         var reader = new JavaKeyStore { _rest = body[sizeof(uint)..] };
@@ -44,25 +60,42 @@ internal ref struct JavaKeyStore
         var certificates = new X509Certificate2Collection();
         for (var entries = reader.TakeUInt32(); entries > 0; entries--)
         {
-            var kind = reader.TakeUInt32();
-            reader.Take(reader.TakeUInt16());
+            var isKeyEntry = reader.TakeUInt32() == KeyEntry;
+            // The alias and the date are not needed.
+            reader.SkipString();
             reader.Take(sizeof(long));
-            var key = kind == KeyEntry ? reader.Take(reader.TakeUInt32()) : default;
-            var first = certificates.Count;
-            for (var chain = kind == KeyEntry ? reader.TakeUInt32() : 1; chain > 0; chain--)
+            var encryptedKey = isKeyEntry ? reader.ReadByteArray() : default;
+            var chainLength = isKeyEntry ? reader.TakeUInt32() : 1;
+            var chainStart = certificates.Count;
+            for (var i = 0u; i < chainLength; i++)
             {
-                reader.Take(hasTypes ? reader.TakeUInt16() : 0u);
-                certificates.Add(X509CertificateLoader.LoadCertificate(reader.Take(reader.TakeUInt32())));
+                if (hasTypes)
+                {
+                    reader.SkipString();
+                }
+
+                certificates.Add(X509CertificateLoader.LoadCertificate(reader.ReadByteArray()));
             }
 
-            if (kind == KeyEntry && identity is null && certificates.Count > first)
+            if (isKeyEntry && identity is null && chainLength > 0)
             {
-                var plain = Decrypt(key, Bytes(keyPassword ?? password ?? throw new FormatException("it has a private key, and no password is set")));
-                identity = X509Certificate2.CreateFromPem(certificates[first].ExportCertificatePem(), PemEncoding.Write("PRIVATE KEY", plain));
+                identity = AttachPrivateKey(certificates[chainStart], encryptedKey, keyPassword ?? password);
             }
         }
 
         return new StoreContents(identity, certificates);
+    }
+
+    private static X509Certificate2 AttachPrivateKey(
+        X509Certificate2 certificate, ReadOnlySpan<byte> encryptedKey, string? password)
+    {
+        if (password is null)
+        {
+            throw new FormatException("it has a private key, and no password is set");
+        }
+
+        var keyPem = PemEncoding.Write("PRIVATE KEY", Decrypt(encryptedKey, Bytes(password)));
+        return X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), keyPem);
     }
 
     /// <summary>
@@ -89,24 +122,24 @@ internal ref struct JavaKeyStore
             throw new FormatException("its private key is damaged");
         }
 
-        var plain = protectedKey[DigestBytes..^DigestBytes].ToArray();
+        var decrypted = protectedKey[DigestBytes..^DigestBytes].ToArray();
         var hash = protectedKey[..DigestBytes].ToArray();
-        for (var i = 0; i < plain.Length; i++)
+        for (var i = 0; i < decrypted.Length; i++)
         {
             if (i % DigestBytes == 0)
             {
                 hash = SHA1.HashData([.. password, .. hash]);
             }
 
-            plain[i] ^= hash[i % DigestBytes];
+            decrypted[i] ^= hash[i % DigestBytes];
         }
 
-        if (!SHA1.HashData([.. password, .. plain]).AsSpan().SequenceEqual(protectedKey[^DigestBytes..]))
+        if (!SHA1.HashData([.. password, .. decrypted]).AsSpan().SequenceEqual(protectedKey[^DigestBytes..]))
         {
             throw new FormatException("the password of its private key is wrong (ssl.key.password)");
         }
 
-        return plain;
+        return decrypted;
     }
 
     private static byte[] Bytes(string password) => Encoding.BigEndianUnicode.GetBytes(password);
@@ -115,6 +148,10 @@ internal ref struct JavaKeyStore
 
     private uint TakeUInt16() => BinaryPrimitives.ReadUInt16BigEndian(Take(sizeof(ushort)));
 
+    private void SkipString() => Take(TakeUInt16());
+
+    private ReadOnlySpan<byte> ReadByteArray() => Take(TakeUInt32());
+
     private ReadOnlySpan<byte> Take(uint count)
     {
         if (count > _rest.Length)
@@ -122,8 +159,8 @@ internal ref struct JavaKeyStore
             throw new FormatException("it ends too early");
         }
 
-        var taken = _rest[..(int)count];
+        var bytes = _rest[..(int)count];
         _rest = _rest[(int)count..];
-        return taken;
+        return bytes;
     }
 }

@@ -41,9 +41,12 @@ public static class PeerCertificate
             return reason;
         }
 
-        return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) && host is not null
-            ? $"its certificate ({certificate.Subject}) is not for the host name '{host}'"
-            : null;
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) && host is not null)
+        {
+            return $"its certificate ({certificate.Subject}) is not for the host name '{host}'";
+        }
+
+        return null;
     }
 
     private static string? ChainError(X509Certificate2 certificate, X509Chain chain, X509Certificate2Collection? trusted)
@@ -51,23 +54,38 @@ public static class PeerCertificate
         var problems = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         if (problems.HasFlag(X509ChainStatusFlags.NotTimeValid))
         {
-            var now = chain.ChainElements.Select(element => element.Certificate)
-                .FirstOrDefault(candidate => candidate.NotAfter < DateTime.Now || candidate.NotBefore > DateTime.Now) ?? certificate;
-            return now.NotAfter < DateTime.Now
-                ? $"its certificate ({now.Subject}) has expired on {now.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC"
-                : $"its certificate ({now.Subject}) is not valid before {now.NotBefore.ToUniversalTime():yyyy-MM-dd HH:mm} UTC: is a clock wrong?";
+            var invalid = chain.ChainElements.Select(element => element.Certificate)
+                .FirstOrDefault(candidate => candidate.NotAfter < DateTime.Now || candidate.NotBefore > DateTime.Now);
+            return DescribeValidityProblem(invalid ?? certificate);
         }
 
         if ((problems & ~EndsEarly) == X509ChainStatusFlags.NoError)
         {
-            return trusted is not null
-                && chain.ChainElements.Any(
-                    element => trusted.Any(candidate => candidate.RawDataMemory.Span.SequenceEqual(element.Certificate.RawDataMemory.Span)))
-                ? null
-                : $"its certificate ({certificate.Subject}) was issued by {certificate.Issuer}, which is not trusted here";
+            if (trusted is not null && chain.ChainElements.Any(element => IsTrusted(element.Certificate, trusted)))
+            {
+                return null;
+            }
+
+            return $"its certificate ({certificate.Subject}) was issued by {certificate.Issuer}, which is not trusted here";
         }
 
-        return $"its certificate ({certificate.Subject}) is not accepted: "
-            + $"{chain.ChainStatus.First(status => (status.Status & ~EndsEarly) != 0).StatusInformation.Trim().TrimEnd('.')}";
+        var firstProblem = chain.ChainStatus.First(status => (status.Status & ~EndsEarly) != 0);
+        var reason = firstProblem.StatusInformation.Trim().TrimEnd('.');
+        return $"its certificate ({certificate.Subject}) is not accepted: {reason}";
+    }
+
+    private static bool IsTrusted(X509Certificate2 certificate, X509Certificate2Collection trusted) =>
+        trusted.Any(candidate => candidate.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
+    private static string DescribeValidityProblem(X509Certificate2 certificate)
+    {
+        if (certificate.NotAfter < DateTime.Now)
+        {
+            var end = certificate.NotAfter.ToUniversalTime();
+            return $"its certificate ({certificate.Subject}) has expired on {end:yyyy-MM-dd HH:mm} UTC";
+        }
+
+        var start = certificate.NotBefore.ToUniversalTime();
+        return $"its certificate ({certificate.Subject}) is not valid before {start:yyyy-MM-dd HH:mm} UTC: is a clock wrong?";
     }
 }

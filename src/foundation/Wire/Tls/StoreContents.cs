@@ -11,6 +11,7 @@ namespace Milena.Wire;
 internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate2Collection Certificates)
 {
     private const int WrongPassword = unchecked((int)0x80070056);
+    private const byte Asn1SequenceTag = 0x30;
 
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
     /// <param name="keyPassword">The password of the private key, if it differs from the store's.</param>
@@ -19,14 +20,23 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
     {
         try
         {
-            return JavaKeyStore.IsMeantBy(content) ? JavaKeyStore.Read(content, password, keyPassword)
-                // PKCS12 starts with an ASN.1 sequence; PEM never does.
-                : content is [0x30, ..] ? ReadPkcs12(content, password)
-                : ReadPem(TextFile.DecodePem(content), keyPassword ?? password);
+            if (JavaKeyStore.IsMeantBy(content))
+            {
+                return JavaKeyStore.Read(content, password, keyPassword);
+            }
+
+            // PKCS12 starts with an ASN.1 sequence; PEM never does.
+            if (content is [Asn1SequenceTag, ..])
+            {
+                return ReadPkcs12(content, password);
+            }
+
+            return ReadPem(TextFile.DecodePem(content), keyPassword ?? password);
         }
         catch (Exception e) when (e is CryptographicException or AsnContentException)
         {
-            throw new FormatException(e.HResult == WrongPassword ? "its password is wrong" : e.Message.TrimEnd('.'), e);
+            var reason = e.HResult == WrongPassword ? "its password is wrong" : e.Message.TrimEnd('.');
+            throw new FormatException(reason, e);
         }
     }
 
@@ -46,12 +56,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
         try
         {
-            return new StoreContents(
-                text.Contains("BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
-                    ? X509Certificate2.CreateFromEncryptedPem(
-                        text, text, keyPassword ?? throw new FormatException("its private key is encrypted, and ssl.key.password is not set"))
-                    : X509Certificate2.CreateFromPem(text, text),
-                certificates);
+            return new StoreContents(ReadPemIdentity(text, keyPassword), certificates);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -61,10 +66,25 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
         }
     }
 
+    private static X509Certificate2 ReadPemIdentity(string text, string? keyPassword)
+    {
+        if (!text.Contains("BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal))
+        {
+            return X509Certificate2.CreateFromPem(text, text);
+        }
+
+        if (keyPassword is null)
+        {
+            throw new FormatException("its private key is encrypted, and ssl.key.password is not set");
+        }
+
+        return X509Certificate2.CreateFromEncryptedPem(text, text, keyPassword);
+    }
+
     private static StoreContents ReadPkcs12(byte[] content, string? password)
     {
         // On Windows, CertificateStores exports the key, which the system refuses by default.
-        var all = X509CertificateLoader.LoadPkcs12Collection(content, password, X509KeyStorageFlags.Exportable);
-        return new StoreContents(all.FirstOrDefault(certificate => certificate.HasPrivateKey), all);
+        var certificates = X509CertificateLoader.LoadPkcs12Collection(content, password, X509KeyStorageFlags.Exportable);
+        return new StoreContents(certificates.FirstOrDefault(certificate => certificate.HasPrivateKey), certificates);
     }
 }

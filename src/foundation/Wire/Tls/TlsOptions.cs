@@ -69,9 +69,7 @@ public sealed record TlsOptions
             TrustStorePassword = Find("ssl.truststore.password"),
             TrustedPem = Find("ssl.truststore.certificates"),
             Protocols = ProtocolsOf(Find("ssl.enabled.protocols") ?? "TLSv1.2,TLSv1.3"),
-            CipherSuites = [.. Split(Find("ssl.cipher.suites")).Select(name => Enum.TryParse<TlsCipherSuite>(name, out var suite)
-                ? suite
-                : throw new FormatException($"'{name}' in ssl.cipher.suites is no cipher suite, such as TLS_AES_256_GCM_SHA384."))],
+            CipherSuites = [.. Split(Find("ssl.cipher.suites")).Select(ParseCipherSuite)],
             CheckHostName = setting("ssl.endpoint.identification.algorithm") is not "",
         };
     }
@@ -88,12 +86,31 @@ public sealed record TlsOptions
         }
     }
 
-    private static SslProtocols ProtocolsOf(string text) => Split(text).Aggregate(SslProtocols.None, (all, name) => all | name switch
+    private static TlsCipherSuite ParseCipherSuite(string name)
     {
-        "TLSv1.2" => SslProtocols.Tls12,
-        "TLSv1.3" => SslProtocols.Tls13,
-        _ => throw new FormatException($"'{name}' in ssl.enabled.protocols is not supported: TLSv1.2 and TLSv1.3 are."),
-    });
+        if (!Enum.TryParse<TlsCipherSuite>(name, out var suite))
+        {
+            throw new FormatException($"'{name}' in ssl.cipher.suites is no cipher suite, such as TLS_AES_256_GCM_SHA384.");
+        }
+
+        return suite;
+    }
+
+    private static SslProtocols ProtocolsOf(string text)
+    {
+        var protocols = SslProtocols.None;
+        foreach (var name in Split(text))
+        {
+            protocols |= name switch
+            {
+                "TLSv1.2" => SslProtocols.Tls12,
+                "TLSv1.3" => SslProtocols.Tls13,
+                _ => throw new FormatException($"'{name}' in ssl.enabled.protocols is not supported: TLSv1.2 and TLSv1.3 are."),
+            };
+        }
+
+        return protocols;
+    }
 
     private static string[] Split(string? text) => (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }
