@@ -37,7 +37,7 @@ public sealed partial class RocksDisk : IStateDisk
     private static partial Regex Own { get; }
 
     /// <inheritdoc/>
-    public IDiskMap Open(string name) => new Map(PathOf(name), kept: null);
+    public IDiskMap Open(string name) => new Map(PathOf(name), savedPath: null);
 
     /// <inheritdoc/>
     public IDiskMap Reopen(string name, string path) => new Map(PathOf(name), path);
@@ -95,6 +95,8 @@ public sealed partial class RocksDisk : IStateDisk
         /// <summary>The share of a write buffer for its Bloom filter, which saves the search for a key that is not in it.</summary>
         private const double WriteBufferFilterRatio = 0.02;
 
+        private const int BloomFilterBitsPerKey = 10;
+
         /// <summary>One cache for the process, since stores keep their recent entries themselves. RocksDB's default is 32 MB per store.</summary>
         private static readonly Cache Blocks = Cache.CreateLru(32 << 20);
 
@@ -108,17 +110,21 @@ public sealed partial class RocksDisk : IStateDisk
         private readonly WriteOptions _unlogged = new WriteOptions().DisableWal(1);
         private bool _isClosed;
 
-        /// <param name="kept">The files to continue with; null for none.</param>
-        public Map(string path, string? kept)
+        /// <param name="savedPath">The files to continue with; null for none.</param>
+        public Map(string path, string? savedPath)
         {
             _path = path;
-            Directory.CreateDirectory(kept is null ? path : Path.GetDirectoryName(path)!);
-            if (kept is not null)
+            if (savedPath is null)
             {
-                Directory.Move(kept, path);
+                Directory.CreateDirectory(path);
+            }
+            else
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+                Directory.Move(savedPath, path);
             }
 
-            var options = new DbOptions().SetCreateIfMissing(kept is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(Tables());
+            var options = new DbOptions().SetCreateIfMissing(savedPath is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(Tables());
             // Do not flush on close: the files are deleted anyway, unless Keep has already flushed them.
             Native.Instance.rocksdb_options_set_avoid_flush_during_shutdown(options.Handle, 1);
             Native.Instance.rocksdb_options_set_memtable_prefix_bloom_size_ratio(options.Handle, WriteBufferFilterRatio);
@@ -177,14 +183,14 @@ public sealed partial class RocksDisk : IStateDisk
                 file.Finish();
             }
 
-            var moving = new IngestExternalFileOptions().SetMoveFiles(true);
-            _database.IngestExternalFiles([path], moving);
-            GC.KeepAlive(moving);
+            var ingestOptions = new IngestExternalFileOptions().SetMoveFiles(true);
+            _database.IngestExternalFiles([path], ingestOptions);
+            GC.KeepAlive(ingestOptions);
         }
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => Walk(from, to, isBack: false);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => Walk(from, to, isReverse: false);
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Walk(to, from, isBack: true);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Walk(to, from, isReverse: true);
 
         public void Keep(string path)
         {
@@ -215,7 +221,9 @@ public sealed partial class RocksDisk : IStateDisk
         }
 
         private static BlockBasedTableOptions Tables() =>
-            new BlockBasedTableOptions().SetBlockCache(Blocks).SetFilterPolicy(BloomFilterPolicy.Create(10, false));
+            new BlockBasedTableOptions()
+                .SetBlockCache(Blocks)
+                .SetFilterPolicy(BloomFilterPolicy.Create(BloomFilterBitsPerKey, false));
 
         private void Close()
         {
@@ -227,9 +235,9 @@ public sealed partial class RocksDisk : IStateDisk
                 }
 
                 _isClosed = true;
-                foreach (var scan in _scans)
+                foreach (var iterator in _scans)
                 {
-                    scan.Dispose();
+                    iterator.Dispose();
                 }
 
                 _scans.Clear();
@@ -237,60 +245,78 @@ public sealed partial class RocksDisk : IStateDisk
             }
         }
 
-        private IEnumerable<KeyValuePair<byte[], byte[]>> Walk(byte[]? first, byte[]? last, bool isBack)
+        private IEnumerable<KeyValuePair<byte[], byte[]>> Walk(byte[]? first, byte[]? last, bool isReverse)
         {
-            var entries = Begin(first, isBack);
+            var iterator = Begin(first, isReverse);
             try
             {
-                while (Take(entries, last, isBack) is { } entry)
+                while (Take(iterator, last, isReverse) is { } entry)
                 {
                     yield return entry;
                 }
             }
             finally
             {
-                End(entries);
+                End(iterator);
             }
         }
 
-        private Iterator Begin(byte[]? first, bool isBack)
+        private Iterator Begin(byte[]? first, bool isReverse)
         {
             lock (_scans)
             {
                 ThrowIfClosed();
-                var entries = _database.NewIterator();
-                _scans.Add(entries);
-                return first is null ? (isBack ? entries.SeekToLast() : entries.SeekToFirst())
-                    : isBack ? entries.SeekForPrev(first) : entries.Seek(first);
+                var iterator = _database.NewIterator();
+                _scans.Add(iterator);
+                if (first is null)
+                {
+                    return isReverse ? iterator.SeekToLast() : iterator.SeekToFirst();
+                }
+
+                return isReverse ? iterator.SeekForPrev(first) : iterator.Seek(first);
             }
         }
 
-        private KeyValuePair<byte[], byte[]>? Take(Iterator entries, byte[]? last, bool isBack)
+        private KeyValuePair<byte[], byte[]>? Take(Iterator iterator, byte[]? last, bool isReverse)
         {
             lock (_scans)
             {
                 ThrowIfClosed();
-                if (!entries.Valid())
+                if (!iterator.Valid())
                 {
                     // An iterator that cannot read a block looks like one at its end. This call throws the error, if there is one.
-                    Native.Instance.rocksdb_iter_get_error(entries.Handle);
+                    Native.Instance.rocksdb_iter_get_error(iterator.Handle);
                     return null;
                 }
 
-                var entry = KeyValuePair.Create(entries.Key(), entries.Value());
-                _ = isBack ? entries.Prev() : entries.Next();
-                var order = last is null ? 0 : entry.Key.AsSpan().SequenceCompareTo(last);
-                return (isBack ? order < 0 : order > 0) ? null : entry;
+                var entry = KeyValuePair.Create(iterator.Key(), iterator.Value());
+                if (isReverse)
+                {
+                    iterator.Prev();
+                }
+                else
+                {
+                    iterator.Next();
+                }
+
+                if (last is null)
+                {
+                    return entry;
+                }
+
+                var order = entry.Key.AsSpan().SequenceCompareTo(last);
+                var isPastLastKey = isReverse ? order < 0 : order > 0;
+                return isPastLastKey ? null : entry;
             }
         }
 
-        private void End(Iterator entries)
+        private void End(Iterator iterator)
         {
             lock (_scans)
             {
-                if (_scans.Remove(entries))
+                if (_scans.Remove(iterator))
                 {
-                    entries.Dispose();
+                    iterator.Dispose();
                 }
             }
         }

@@ -18,10 +18,22 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
     public HostedStreams(string applicationId, Action<StreamsBuilder, IServiceProvider> build, IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(applicationId);
-        var client = services.GetKeyedService<MilenaClient>(options.ClientKey) ?? throw new InvalidOperationException(
-            $"The application {applicationId} needs a Milena client{(options.ClientKey is { } key ? $" with the key '{key}'" : "")} "
-                + "among the services: add one with AddMilenaClient.");
-        var builder = new StreamsBuilder(options.Serdes ?? (client.Options.DefaultSerdes is { } serdes ? SerdeSource.Of(serdes) : null));
+        var client = services.GetKeyedService<MilenaClient>(options.ClientKey);
+        if (client is null)
+        {
+            var keyClause = options.ClientKey is { } key ? $" with the key '{key}'" : "";
+            throw new InvalidOperationException(
+                $"The application {applicationId} needs a Milena client{keyClause} "
+                    + "among the services: add one with AddMilenaClient.");
+        }
+
+        var serdes = options.Serdes;
+        if (serdes is null && client.Options.DefaultSerdes is { } clientSerdes)
+        {
+            serdes = SerdeSource.Of(clientSerdes);
+        }
+
+        var builder = new StreamsBuilder(serdes);
         build(builder, services);
         Application = new StreamsApplication(builder.Build(), client, applicationId, options.Streams, _begins.Task) { GivenUp = _givingUp.Token };
     }
@@ -42,7 +54,7 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ends the application of a host that is disposed without being stopped, before its client goes.</summary>
+    /// <summary>If the host is disposed without being stopped, stops the application before its client is disposed.</summary>
     public ValueTask DisposeAsync()
     {
         Dispose();
@@ -57,7 +69,7 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
         }
         catch when (Environment.ExitCode == 0)
         {
-            // The host ends as after an orderly stop, and systemd or Kubernetes would take the process for one that has done its work.
+            // The host would exit with code 0, which systemd or Kubernetes would take for success.
             Environment.ExitCode = 1;
             throw;
         }

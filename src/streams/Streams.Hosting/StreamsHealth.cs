@@ -22,12 +22,19 @@ public static class StreamsHealth
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
         {
-            var results = services.GetServices<AddedStreams>().Where(added => applicationId is null || added.ApplicationId == applicationId)
+            var results = services.GetServices<AddedStreams>()
+                .Where(added => applicationId is null || added.ApplicationId == applicationId)
                 .Select(added => Of(services.GetRequiredKeyedService<StreamsApplication>(added.ApplicationId)))
-                .DefaultIfEmpty(HealthCheckResult.Unhealthy($"AddMilenaStreams has not added {applicationId ?? "any application"}."))
-                .OrderBy(result => result.Status).ToList();
-            return Task.FromResult(
-                new HealthCheckResult(results[0].Status, string.Join(' ', results.Select(result => result.Description)), results[0].Exception));
+                .OrderBy(result => result.Status)
+                .ToList();
+            if (results.Count == 0)
+            {
+                results.Add(HealthCheckResult.Unhealthy($"AddMilenaStreams has not added {applicationId ?? "any application"}."));
+            }
+
+            var worst = results[0];
+            var description = string.Join(' ', results.Select(result => result.Description));
+            return Task.FromResult(new HealthCheckResult(worst.Status, description, worst.Exception));
         }
 
         private static HealthCheckResult Of(StreamsApplication application)

@@ -69,9 +69,13 @@ public static class StreamsServices
         this IServiceCollection services, string applicationId, IConfiguration section, Action<StreamsBuilder, IServiceProvider> build,
         Func<StreamsOptions, StreamsOptions>? configure = null)
     {
-        return services.AddMilenaStreams(applicationId, build, options => configure is null ? Bind(options) : configure(Bind(options)));
+        return services.AddMilenaStreams(applicationId, build, defaults =>
+        {
+            var options = BindSection(defaults);
+            return configure is null ? options : configure(options);
+        });
 
-        StreamsOptions Bind(StreamsOptions options)
+        StreamsOptions BindSection(StreamsOptions options)
         {
             try
             {
@@ -89,7 +93,12 @@ public static class StreamsServices
             }
 
             // The binder writes back the default that it has read, which would then no longer follow ExactlyOnce.
-            return section[nameof(StreamsOptions.CommitInterval)] is null ? options with { GivenCommitInterval = null } : options;
+            if (section[nameof(StreamsOptions.CommitInterval)] is null)
+            {
+                return options with { GivenCommitInterval = null };
+            }
+
+            return options;
         }
     }
 
@@ -118,7 +127,7 @@ public static class StreamsServices
         }
     }
 
-    private static OptionsValidationException Wrong(string applicationId, string why) => new(applicationId, typeof(MilenaStreamsOptions), [why]);
+    private static OptionsValidationException Wrong(string applicationId, string message) => new(applicationId, typeof(MilenaStreamsOptions), [message]);
 }
 
 /// <summary>Lists an application among the services without creating it.</summary>

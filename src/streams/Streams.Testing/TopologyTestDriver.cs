@@ -27,17 +27,24 @@ public sealed class TopologyTestDriver : IDisposable
     {
         _clock = new TestClock(start ?? DateTimeOffset.UtcNow);
         _serdes = serdes ?? SerdeSource.Default;
-        var parts = Subtopology.Of(topology);
+        var subtopologies = Subtopology.Of(topology);
         var errors = new ErrorHandling(failed => OnUnreadable(failed), _ => ErrorResponse.Fail, _ => { });
         var dropped = new DroppedRecords(NullLogger.Instance);
         var globalContext = new TaskContext(applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
-        _global = new StreamTask(topology, parts.Where(part => part.IsGlobal).SelectMany(part => part.Nodes), globalContext, errors);
-        var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock,
-            _global.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value), dropped);
-        _task = new StreamTask(topology, parts.Where(part => !part.IsGlobal).SelectMany(part => part.Nodes), context, errors);
+        var globalNodes = subtopologies.Where(part => part.IsGlobal).SelectMany(part => part.Nodes);
+        _global = new StreamTask(topology, globalNodes, globalContext, errors);
+
+        var globalStores = _global.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value);
+        var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock, globalStores, dropped);
+        var taskNodes = subtopologies.Where(part => !part.IsGlobal).SelectMany(part => part.Nodes);
+        _task = new StreamTask(topology, taskNodes, context, errors);
+
         var names = topology.NamesFor(applicationId);
-        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.Of),
-            .. topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false }).Select(store => names.ChangelogOf(store.Name))];
+        var changelogTopics = topology.Stores.Values
+            .Where(store => store is { IsLogged: true, IsGlobal: false })
+            .Select(store => names.ChangelogOf(store.Name));
+        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.Of), .. changelogTopics];
+
         _global.Open();
         _task.Open();
         Run();
@@ -68,8 +75,8 @@ public sealed class TopologyTestDriver : IDisposable
             throw new ArgumentException($"The topology does not read the topic '{topic}'.", nameof(topic));
         }
 
-        _output.Send(topic, null, new Record<TKey, TValue>(key, value, timestamp ?? Now, headers), keys ?? _serdes.For<TKey>(),
-            values ?? _serdes.For<TValue>());
+        var record = new Record<TKey, TValue>(key, value, timestamp ?? Now, headers);
+        _output.Send(topic, partition: null, record, keys ?? _serdes.For<TKey>(), values ?? _serdes.For<TValue>());
         Deliver(_output.Written.Dequeue());
         Run();
     }
@@ -82,25 +89,32 @@ public sealed class TopologyTestDriver : IDisposable
             return null;
         }
 
-        var key = record.Key is null
-            ? default
-            : new Maybe<TKey>(new SerdeBytes<TKey>(keys ?? _serdes.For<TKey>(), topic, isKey: true).Read(record.Key, record.Headers));
-        var value = record.Value is null
-            ? default
-            : new Maybe<TValue>(new SerdeBytes<TValue>(values ?? _serdes.For<TValue>(), topic, isKey: false).Read(record.Value, record.Headers));
+        var key = Deserialize(record.Key, keys, isKey: true);
+        var value = Deserialize(record.Value, values, isKey: false);
         return new Record<TKey, TValue>(key, value, record.TimestampMs, record.Headers);
+
+        Maybe<T> Deserialize<T>(byte[]? bytes, ISerde<T>? serde, bool isKey)
+        {
+            if (bytes is null)
+            {
+                return default;
+            }
+
+            var reader = new SerdeBytes<T>(serde ?? _serdes.For<T>(), topic, isKey);
+            return new Maybe<T>(reader.Read(bytes, record.Headers));
+        }
     }
 
     /// <summary>All records that the topology has written to a topic since the last call.</summary>
     public IReadOnlyList<Record<TKey, TValue>> ReadAll<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
-        var all = new List<Record<TKey, TValue>>();
+        var records = new List<Record<TKey, TValue>>();
         while (Read(topic, keys, values) is { } record)
         {
-            all.Add(record);
+            records.Add(record);
         }
 
-        return all;
+        return records;
     }
 
     /// <summary>Moves the clock, and calls what is scheduled by it.</summary>
@@ -140,7 +154,8 @@ public sealed class TopologyTestDriver : IDisposable
             {
                 if (!_written.TryGetValue(record.Topic, out var written))
                 {
-                    _written[record.Topic] = written = new Queue<WrittenRecord>();
+                    written = new Queue<WrittenRecord>();
+                    _written[record.Topic] = written;
                 }
 
                 written.Enqueue(record);
@@ -154,9 +169,14 @@ public sealed class TopologyTestDriver : IDisposable
             {
             }
 
-            if (!_task.Process() && !_task.Context.Calls.Wait(CallLimit))
+            var hasProcessed = _task.Process();
+            if (!hasProcessed)
             {
-                return;
+                var hasCallResult = _task.Context.Calls.Wait(CallLimit);
+                if (!hasCallResult)
+                {
+                    return;
+                }
             }
 
             _task.Punctuate();
@@ -167,13 +187,13 @@ public sealed class TopologyTestDriver : IDisposable
     {
         var partition = new TopicPartition(record.Topic, 0);
         _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;
-        var brought = new ConsumedRecord<byte[], byte[]>(
+        var consumed = new ConsumedRecord<byte[], byte[]>(
             record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key,
             record.Value, record.Headers);
         foreach (var task in new[] { _global, _task }.Where(task => task.Reads(record.Topic)))
         {
             task.Read(partition);
-            task.Add(brought);
+            task.Add(consumed);
         }
     }
 }

@@ -50,13 +50,20 @@ public sealed class CoGroupedKStream<TKey, TResult>
         var parents = _members.Select(member => member.Connect(store.Name)).ToList();
         var sources = parents.SelectMany(parent => parent.Sources).Aggregate(parents[0].Sources, (all, source) => all.Add(source));
         _builder.Topology.Copartition(sources);
-        var nodes = _members.Select((member, i) => _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name is null ? null : $"{name}-cogroup-agg-{i}", "COGROUPKSTREAM-AGGREGATE-"),
-                member.CreateStep(steps)), parents[i].Node)).ToList();
+
+        var nodes = new List<ProcessorDefinition>();
+        for (var i = 0; i < _members.Count; i++)
+        {
+            var stepName = _builder.DeriveName(name, $"-cogroup-agg-{i}", "COGROUPKSTREAM-AGGREGATE-");
+            var step = new ProcessorDefinition(stepName, _members[i].CreateStep(steps));
+            nodes.Add(_builder.Topology.Add(step, parents[i].Node));
+        }
+
         _builder.Topology.AddStore(store, nodes);
+
+        var mergeName = _builder.DeriveName(name, "-cogroup-merge", "COGROUPKSTREAM-MERGE-");
         var merge = _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name is null ? null : name + "-cogroup-merge", "COGROUPKSTREAM-MERGE-"),
-                () => new PassThrough<TTableKey, Change<TResult>>()), nodes);
+            new ProcessorDefinition(mergeName, () => new PassThrough<TTableKey, Change<TResult>>()), nodes);
         return new KTable<TTableKey, TResult>(_builder, merge, view, keys, values, sources);
     }
 }

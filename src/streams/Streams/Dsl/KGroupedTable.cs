@@ -29,34 +29,47 @@ public sealed class KGroupedTable<TKey, TValue>
     /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TResult> Aggregate<TResult>(
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
-        Materialized<TKey, TResult>? store = null, string? name = null) =>
-        Build("KTABLE-AGGREGATE-", (key, value, before) => add(key, value, before.Has ? before.Value : initial()), remove, store, name, null);
+        Materialized<TKey, TResult>? store = null, string? name = null)
+    {
+        return Build("KTABLE-AGGREGATE-", AddValue, remove, store, name, values: null);
+
+        TResult AddValue(TKey key, TValue value, Maybe<TResult> stored)
+        {
+            var aggregate = stored.Has ? stored.Value : initial();
+            return add(key, value, aggregate);
+        }
+    }
 
     /// <summary>Combines the entries of each group, beginning with the first.</summary>
     /// <param name="add">Gets the current aggregate, and the value that was added to the group.</param>
     /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TValue> Reduce(
         Func<TValue, TValue, TValue> add, Func<TValue, TValue, TValue> remove, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build("KTABLE-REDUCE-", (_, value, before) => before.Has ? add(before.Value, value) : value, (_, value, before) => remove(before, value),
-            store, name, _values);
+        Build(
+            "KTABLE-REDUCE-",
+            add: (_, value, aggregate) => aggregate.Has ? add(aggregate.Value, value) : value,
+            remove: (_, value, aggregate) => remove(aggregate, value),
+            store,
+            name,
+            _values);
 
     private KTable<TKey, TResult> Build<TResult>(
         string prefix, Func<TKey, TValue, Maybe<TResult>, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
         Materialized<TKey, TResult>? store, string? name, ISerde<TResult>? values)
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KTABLE-AGGREGATE-");
-        var sink = _builder.NameOf(name is null ? null : name + "-sink", "KSTREAM-SINK-");
-        var source = _builder.NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-");
+        var sinkName = _builder.DeriveName(name, "-sink", "KSTREAM-SINK-");
+        var sourceName = _builder.DeriveName(name, "-source", "KSTREAM-SOURCE-");
         var topic = (_name ?? storeName) + "-repartition";
-        var changes = new ChangeSerde<TValue>(_values);
+        var changeSerde = new ChangeSerde<TValue>(_values);
         _builder.Topology.AddInternalTopic(topic, null);
-        _builder.Topology.Add(new SinkDefinition<TKey, Change<TValue>>(sink, topic, null, _keys, changes, null), _node);
-        var again = _builder.Topology.Add(new SourceDefinition<TKey, Change<TValue>>(source, [topic], null, _keys, changes, null));
+        _builder.Topology.Add(new SinkDefinition<TKey, Change<TValue>>(sinkName, topic, null, _keys, changeSerde, null), _node);
+        var repartitionSource = _builder.Topology.Add(new SourceDefinition<TKey, Change<TValue>>(sourceName, [topic], null, _keys, changeSerde, null));
         var view = new StoredView<TKey, TResult>(storeName);
         var node = _builder.Topology.Add(
             new ProcessorDefinition(_builder.NameOf(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
-            again);
+            repartitionSource);
         _builder.Topology.AddStore(Stores.KeyValue(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
-        return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [again.Name]);
+        return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [repartitionSource.Name]);
     }
 }

@@ -19,15 +19,17 @@ public sealed partial class KStream<TKey, TValue>
 
     /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)"/>
     public KStream<TKey, TNewValue> MapValuesAsync<TNewValue>(
-        Func<TKey, TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null) =>
-        new(
-            _builder,
-            Call(async (record, cancellation) => record.With(Maybe.Of(await map(record.Key, record.Value, cancellation).ConfigureAwait(false))),
-                calls, name),
-            _keys,
-            null,
-            _sources,
-            _isRekeyed);
+        Func<TKey, TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null)
+    {
+        async Task<Record<TKey, TNewValue>> MapRecordAsync(Record<TKey, TValue> record, CancellationToken cancellation)
+        {
+            var value = await map(record.Key, record.Value, cancellation).ConfigureAwait(false);
+            return record.With(Maybe.Of(value));
+        }
+
+        var node = Call(MapRecordAsync, calls, name);
+        return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
+    }
 
     /// <summary>Maps each key and value with an asynchronous call. Records that had equal keys before the call keep their order.</summary>
     /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)"
@@ -35,13 +37,13 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TNewKey, TNewValue> SelectAsync<TNewKey, TNewValue>(
         Func<TKey, TValue, CancellationToken, Task<(TNewKey Key, TNewValue Value)>> map, AsyncCalls? calls = null, string? name = null)
     {
-        async Task<Record<TNewKey, TNewValue>> CallAsync(Record<TKey, TValue> record, CancellationToken cancellation)
+        async Task<Record<TNewKey, TNewValue>> MapRecordAsync(Record<TKey, TValue> record, CancellationToken cancellation)
         {
             var (key, value) = await map(record.Key, record.Value, cancellation).ConfigureAwait(false);
             return new Record<TNewKey, TNewValue>(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers);
         }
 
-        return new KStream<TNewKey, TNewValue>(_builder, Call(CallAsync, calls, name), null, null, _sources, isRekeyed: true);
+        return new KStream<TNewKey, TNewValue>(_builder, Call(MapRecordAsync, calls, name), null, null, _sources, isRekeyed: true);
     }
 
     private NodeDefinition Call<TNewKey, TNewValue>(

@@ -63,69 +63,97 @@ public sealed partial class KStream<TKey, TValue>
         var isLeft = kind != JoinKind.Inner;
         var isOuter = kind == JoinKind.Outer;
         var hasOneStore = options is { HasOneStore: true };
-        if (hasOneStore && (isLeft || !ReferenceEquals(this, other) || (_isRekeyed && name is not null)))
+        var isInnerSelfJoin = !isLeft && ReferenceEquals(this, other);
+        var repartitionsEachSide = _isRekeyed && name is not null;
+        var canShareStore = isInnerSelfJoin && !repartitionsEachSide;
+        if (hasOneStore && !canShareStore)
         {
             throw new ArgumentException(
                 $"{nameof(options.HasOneStore)} is for the inner join of a stream with itself. If its keys have changed, the join must have no name, "
                     + "because each side would have a repartition topic of its own.", nameof(options));
         }
 
-        var left = ByKey(name is null ? null : name + "-left", keys, values, keepsKeyless: isLeft);
-        var right = other.ByKey(name is null ? null : name + "-right", keys, otherValues, keepsKeyless: isLeft);
+        var leftName = name is null ? null : name + "-left";
+        var rightName = name is null ? null : name + "-right";
+        var left = ByKey(leftName, keys, values, keepsKeyless: isLeft);
+        var right = other.ByKey(rightName, keys, otherValues, keepsKeyless: isLeft);
         var sources = left._sources.Union(right._sources);
         _builder.Topology.Copartition(sources);
 
-        var thisSuffix = isOuter ? "-outer-this-join" : "-this-join";
-        var otherSuffix = isLeft ? "-outer-other-join" : "-other-join";
-        var thisWindow = _builder.NameOf(name is null ? null : name + "-this-windowed", "KSTREAM-WINDOWED-");
-        var otherWindow = _builder.NameOf(name is null ? null : name + "-other-windowed", "KSTREAM-WINDOWED-");
-        var number = _builder.NewName("");
-        var thisMadeUp = (isOuter ? "KSTREAM-OUTERTHIS-" : "KSTREAM-JOINTHIS-") + number;
-        var otherMadeUp = _builder.NewName(isLeft
-            ? "KSTREAM-OUTEROTHER-"
-            : "KSTREAM-JOINOTHER-");
-        var merge = _builder.NameOf(name is null ? null : name + "-merge", "KSTREAM-MERGE-");
-        var storeName = options?.StoreName;
-        var thisStore = (storeName is null ? thisMadeUp : storeName + thisSuffix) + "-store";
-        var otherStore = (storeName is null ? otherMadeUp : storeName + otherSuffix) + "-store";
-        var unmatched = !isLeft || windows.EmitsEagerly
-            ? null
-            : (storeName is null ? "KSTREAM-OUTERSHARED-" + number : storeName + (isOuter ? "-outer-shared-join" : "-left-shared-join")) + "-store";
+        var names = CreateJoinNames(name, options?.StoreName, kind);
+        var unmatchedStore = isLeft && !windows.EmitsEagerly ? names.UnmatchedStore : null;
+        // With one store, this side looks for partners before the record is stored, and the other side afterwards, as
+        // each does with two.
+        var partnerStore = hasOneStore ? names.ThisStore : names.OtherStore;
 
-        var thisKept = left.Add(thisWindow, () => new JoinWindow<TKey, TValue>(thisStore));
-        // With one store, this side looks for partners before the record is stored, and the other side afterwards, as each does with two.
-        var otherKept = right.Add(otherWindow, () => hasOneStore ? new PassThrough<TKey, TOther>() : new JoinWindow<TKey, TOther>(otherStore));
-        var thisSide = _builder.Topology.Add(
-            new ProcessorDefinition(
-                name is null ? thisMadeUp : name + thisSuffix,
-                () => new StreamJoinSide<TKey, TValue, TOther, TResult>(
-                    hasOneStore ? thisStore : otherStore, unmatched, windows, isThis: true, standsAlone: isLeft, values, otherValues, join)),
-            thisKept);
-        var otherSide = _builder.Topology.Add(
-            new ProcessorDefinition(
-                name is null ? otherMadeUp : name + otherSuffix,
-                () => new StreamJoinSide<TKey, TOther, TValue, TResult>(
-                    thisStore, unmatched, windows, isThis: false, standsAlone: isOuter, otherValues, values,
-                    (key, partner, value) => join(key, value, partner))),
-            otherKept);
-        var merged = _builder.Topology.Add(new ProcessorDefinition(merge, () => new PassThrough<TKey, TResult>()), thisSide, otherSide);
+        Node CreateOtherWindow() =>
+            hasOneStore ? new PassThrough<TKey, TOther>() : new JoinWindow<TKey, TOther>(names.OtherStore);
 
-        _builder.Topology.AddStore(JoinStores.Window(thisStore, windows, keys, values, options), thisKept, otherSide);
+        Node CreateThisSide() => new StreamJoinSide<TKey, TValue, TOther, TResult>(
+            partnerStore, unmatchedStore, windows, isThis: true, standsAlone: isLeft, values, otherValues, join);
+
+        Node CreateOtherSide() => new StreamJoinSide<TKey, TOther, TValue, TResult>(
+            names.ThisStore, unmatchedStore, windows, isThis: false, standsAlone: isOuter, otherValues, values,
+            (key, partner, value) => join(key, value, partner));
+
+        var topology = _builder.Topology;
+        var thisWindow = left.Add(names.ThisWindow, () => new JoinWindow<TKey, TValue>(names.ThisStore));
+        var otherWindow = right.Add(names.OtherWindow, CreateOtherWindow);
+        var thisSide = topology.Add(new ProcessorDefinition(names.ThisSide, CreateThisSide), thisWindow);
+        var otherSide = topology.Add(new ProcessorDefinition(names.OtherSide, CreateOtherSide), otherWindow);
+        var merged = topology.Add(
+            new ProcessorDefinition(names.Merge, () => new PassThrough<TKey, TResult>()), thisSide, otherSide);
+
+        topology.AddStore(JoinStores.Window(names.ThisStore, windows, keys, values, options), thisWindow, otherSide);
         if (hasOneStore)
         {
-            _builder.Topology.Connect([thisSide], [thisStore]);
+            topology.Connect([thisSide], [names.ThisStore]);
         }
         else
         {
-            _builder.Topology.AddStore(JoinStores.Window(otherStore, windows, keys, otherValues, options), otherKept, thisSide);
+            var otherStore = JoinStores.Window(names.OtherStore, windows, keys, otherValues, options);
+            topology.AddStore(otherStore, otherWindow, thisSide);
         }
 
-        if (unmatched is not null)
+        if (unmatchedStore is not null)
         {
-            _builder.Topology.AddStore(JoinStores.Unmatched(unmatched, keys, options), thisSide, otherSide);
+            topology.AddStore(JoinStores.Unmatched(unmatchedStore, keys, options), thisSide, otherSide);
         }
 
         return new KStream<TKey, TResult>(_builder, merged, keys, null, sources, isRekeyed: false);
+    }
+
+    /// <summary>Names the steps and stores of a join. It consumes name indexes in the order of Kafka Streams.</summary>
+    private JoinNames CreateJoinNames(string? name, string? storeName, JoinKind kind)
+    {
+        var (thisPrefix, thisSuffix, sharedSuffix) = kind switch
+        {
+            JoinKind.Outer => ("KSTREAM-OUTERTHIS-", "-outer-this-join", "-outer-shared-join"),
+            _ => ("KSTREAM-JOINTHIS-", "-this-join", "-left-shared-join"),
+        };
+        var (otherPrefix, otherSuffix) = kind switch
+        {
+            JoinKind.Inner => ("KSTREAM-JOINOTHER-", "-other-join"),
+            _ => ("KSTREAM-OUTEROTHER-", "-outer-other-join"),
+        };
+
+        var thisWindow = _builder.DeriveName(name, "-this-windowed", "KSTREAM-WINDOWED-");
+        var otherWindow = _builder.DeriveName(name, "-other-windowed", "KSTREAM-WINDOWED-");
+        var thisIndex = _builder.NewName("");
+        var otherIndex = _builder.NewName("");
+        var merge = _builder.DeriveName(name, "-merge", "KSTREAM-MERGE-");
+        return new JoinNames(
+            thisWindow,
+            otherWindow,
+            ThisSide: ChooseName(name, thisSuffix, thisPrefix + thisIndex),
+            OtherSide: ChooseName(name, otherSuffix, otherPrefix + otherIndex),
+            merge,
+            ThisStore: ChooseName(storeName, thisSuffix, thisPrefix + thisIndex) + "-store",
+            OtherStore: ChooseName(storeName, otherSuffix, otherPrefix + otherIndex) + "-store",
+            UnmatchedStore: ChooseName(storeName, sharedSuffix, "KSTREAM-OUTERSHARED-" + thisIndex) + "-store");
+
+        static string ChooseName(string? givenName, string suffix, string generatedName) =>
+            givenName is null ? generatedName : givenName + suffix;
     }
 
     /// <summary>Repartitions the stream by key if its keys have changed. Joins without a name share one repartition topic.</summary>
@@ -140,16 +168,32 @@ public sealed partial class KStream<TKey, TValue>
         if (name is null && _forJoins is not null)
         {
             // Kafka Streams consumes three name indexes for another repartition here. Do the same, so that later generated names match.
-            _ = (_builder.NewName(""), _builder.NewName(""), _builder.NewName(""));
+            _builder.NewName("");
+            _builder.NewName("");
+            _builder.NewName("");
             _forJoins.KeepsKeyless |= keepsKeyless;
             return _forJoins.Stream;
         }
 
         var shared = new ForJoins { KeepsKeyless = keepsKeyless };
         shared.Stream = SendThrough(name ?? _node.Name, keys, values, keepsKeyless: () => shared.KeepsKeyless);
-        _forJoins = name is null ? shared : _forJoins;
+        if (name is null)
+        {
+            _forJoins = shared;
+        }
+
         return shared.Stream;
     }
+
+    private sealed record JoinNames(
+        string ThisWindow,
+        string OtherWindow,
+        string ThisSide,
+        string OtherSide,
+        string Merge,
+        string ThisStore,
+        string OtherStore,
+        string UnmatchedStore);
 
     private sealed class ForJoins
     {

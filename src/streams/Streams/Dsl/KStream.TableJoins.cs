@@ -43,22 +43,22 @@ public sealed partial class KStream<TKey, TValue>
         }
 
         ArgumentOutOfRangeException.ThrowIfLessThan(grace ?? default, TimeSpan.Zero, nameof(grace));
-        var from = ByKey(name, Keys, Values, keepsKeyless: isLeft);
-        var sources = from._sources.Union(table.Sources);
+        var partitioned = ByKey(name, Keys, Values, keepsKeyless: isLeft);
+        var sources = partitioned._sources.Union(table.Sources);
         _builder.Topology.Copartition(sources);
-        var step = _builder.NameOf(name, isLeft ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-");
-        var buffer = grace is null ? null : step + "-Buffer";
+        var stepName = _builder.NameOf(name, isLeft ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-");
+        var bufferName = grace is null ? null : stepName + "-Buffer";
         var graceMs = (long)(grace ?? default).TotalMilliseconds;
-        var node = from.Add(
-            step, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey,
-                join, isLeft, buffer, graceMs));
-        if (buffer is not null)
+        var node = partitioned.Add(
+            stepName, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey,
+                join, isLeft, bufferName, graceMs));
+        if (bufferName is not null)
         {
-            _builder.Topology.AddStore(JoinStores.Buffer(buffer, from.Keys, from.Values), node);
+            _builder.Topology.AddStore(JoinStores.Buffer(bufferName, partitioned.Keys, partitioned.Values), node);
         }
 
         _builder.Topology.Connect([node], table.View.Stores);
-        return new KStream<TKey, TResult>(_builder, node, from._keys, null, sources, isRekeyed: false);
+        return new KStream<TKey, TResult>(_builder, node, partitioned._keys, null, sources, isRekeyed: false);
     }
 
     private KStream<TKey, TResult> JoinGlobal<TTableKey, TOther, TResult>(

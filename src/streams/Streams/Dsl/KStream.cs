@@ -49,9 +49,9 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>Writes each record as a line of text, to the console where no writer is given.</summary>
     public void Print(TextWriter? writer = null, string? label = null, string? name = null)
     {
-        var to = writer ?? Console.Out;
+        var output = writer ?? Console.Out;
         var prefix = label ?? _node.Name;
-        Add(_builder.NameOf(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => to.WriteLine($"[{prefix}]: {key}, {value}")));
+        Add(_builder.NameOf(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => output.WriteLine($"[{prefix}]: {key}, {value}")));
     }
 
     /// <summary>Changes the value of each record. The key stays, so nothing has to be repartitioned.</summary>
@@ -59,45 +59,59 @@ public sealed partial class KStream<TKey, TValue>
         MapValues((_, value) => map(value), name);
 
     /// <summary>Changes the value of each record, given its key too. The key stays, so nothing has to be repartitioned.</summary>
-    public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TKey, TValue, TNewValue> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map)), _keys, null,
-            _sources, _isRekeyed);
+    public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TKey, TValue, TNewValue> map, string? name = null)
+    {
+        var node = Add(_builder.NameOf(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map));
+        return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
+    }
 
     /// <summary>Changes the keys of the records. A following grouping or join repartitions them first.</summary>
-    public KStream<TNewKey, TValue> SelectKey<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-KEY-SELECT-"), () => new SelectKey<TKey, TValue, TNewKey>(select)), null, _values,
-            _sources, isRekeyed: true);
+    public KStream<TNewKey, TValue> SelectKey<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null)
+    {
+        var nodeName = _builder.NameOf(name, "KSTREAM-KEY-SELECT-");
+        var node = Add(nodeName, () => new SelectKey<TKey, TValue, TNewKey>(select));
+        return new(_builder, node, keys: null, _values, _sources, isRekeyed: true);
+    }
 
     /// <summary>Changes the key and the value of each record. A following grouping or join repartitions them first.</summary>
-    public KStream<TNewKey, TNewValue> Map<TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map)), null, null,
-            _sources, isRekeyed: true);
+    public KStream<TNewKey, TNewValue> Map<TNewKey, TNewValue>(
+        Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map, string? name = null)
+    {
+        var node = Add(_builder.NameOf(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map));
+        return new(_builder, node, keys: null, values: null, _sources, isRekeyed: true);
+    }
 
     /// <summary>Maps each record to any number of records.</summary>
     public KStream<TNewKey, TNewValue> FlatMap<TNewKey, TNewValue>(
-        Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAP-"), () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map)), null,
-            null, _sources, isRekeyed: true);
+        Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map, string? name = null)
+    {
+        var nodeName = _builder.NameOf(name, "KSTREAM-FLATMAP-");
+        var node = Add(nodeName, () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map));
+        return new(_builder, node, keys: null, values: null, _sources, isRekeyed: true);
+    }
 
     /// <summary>Maps each value to any number of values, which keep the record's key.</summary>
     public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(Func<TValue, IEnumerable<TNewValue>> map, string? name = null) =>
         FlatMapValues((_, value) => map(value), name);
 
     /// <summary>Maps each key and value to any number of values, which keep the record's key.</summary>
-    public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(Func<TKey, TValue, IEnumerable<TNewValue>> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAPVALUES-"), () => new FlatMapValues<TKey, TValue, TNewValue>(map)), _keys,
-            null, _sources, _isRekeyed);
+    public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(
+        Func<TKey, TValue, IEnumerable<TNewValue>> map, string? name = null)
+    {
+        var nodeName = _builder.NameOf(name, "KSTREAM-FLATMAPVALUES-");
+        var node = Add(nodeName, () => new FlatMapValues<TKey, TValue, TNewValue>(map));
+        return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
+    }
 
     /// <summary>The records of both streams.</summary>
-    public KStream<TKey, TValue> Merge(KStream<TKey, TValue> other, string? name = null) =>
-        new(
-            _builder,
-            _builder.Topology.Add(
-                new ProcessorDefinition(_builder.NameOf(name, "KSTREAM-MERGE-"), () => new PassThrough<TKey, TValue>()), _node, other._node),
-            null,
-            null,
-            _sources.Union(other._sources),
-            _isRekeyed || other._isRekeyed);
+    public KStream<TKey, TValue> Merge(KStream<TKey, TValue> other, string? name = null)
+    {
+        var nodeName = _builder.NameOf(name, "KSTREAM-MERGE-");
+        var merge = new ProcessorDefinition(nodeName, () => new PassThrough<TKey, TValue>());
+        var node = _builder.Topology.Add(merge, _node, other._node);
+        var isRekeyed = _isRekeyed || other._isRekeyed;
+        return new(_builder, node, keys: null, values: null, _sources.Union(other._sources), isRekeyed);
+    }
 
     /// <summary>Divides the records: each goes to the first branch whose condition holds.</summary>
     public BranchedKStream<TKey, TValue> Split(string? name = null)
@@ -117,16 +131,22 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>Writes the records to a topic.</summary>
     public void To(
         string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null,
-        string? name = null) =>
-        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), topic, null, keys ?? Keys,
-            values ?? Values, partitioner), _node);
+        string? name = null)
+    {
+        var sinkName = _builder.NameOf(name, "KSTREAM-SINK-");
+        var sink = new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys ?? Keys, values ?? Values, partitioner);
+        _builder.Topology.Add(sink, _node);
+    }
 
     /// <summary>Writes each record to the topic that <paramref name="topicOf"/> names.</summary>
     public void To(
         Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
-        StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null) =>
-        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), null, topicOf, keys ?? Keys,
-            values ?? Values, partitioner), _node);
+        StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null)
+    {
+        var sinkName = _builder.NameOf(name, "KSTREAM-SINK-");
+        var sink = new SinkDefinition<TKey, TValue>(sinkName, null, topicOf, keys ?? Keys, values ?? Values, partitioner);
+        _builder.Topology.Add(sink, _node);
+    }
 
     /// <summary>Sends the records through a repartition topic, so that equal keys reach the same task.</summary>
     /// <param name="partitions">Null for the partition count of the source topics.</param>
@@ -142,8 +162,8 @@ public sealed partial class KStream<TKey, TValue>
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-TOTABLE-");
         var keys = store?.Keys ?? Keys;
         var values = store?.Values ?? Values;
-        var from = _isRekeyed ? SendThrough(tableName, keys, values) : this;
-        return _builder.AddTable(tableName, from._node, storeName, store, keys, values, from._sources);
+        var partitioned = _isRekeyed ? SendThrough(tableName, keys, values) : this;
+        return _builder.AddTable(tableName, partitioned._node, storeName, store, keys, values, partitioned._sources);
     }
 
     /// <summary>Groups the records by key, for an aggregation.</summary>
@@ -179,8 +199,8 @@ public sealed partial class KStream<TKey, TValue>
 
     internal (NodeDefinition Node, ImmutableHashSet<string> Sources) Grouped(string topicPrefix, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        var from = _isRekeyed ? SendThrough(topicPrefix, keys, values) : this;
-        return (from._node, from._sources);
+        var partitioned = _isRekeyed ? SendThrough(topicPrefix, keys, values) : this;
+        return (partitioned._node, partitioned._sources);
     }
 
     private NodeDefinition Add(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
@@ -194,24 +214,34 @@ public sealed partial class KStream<TKey, TValue>
     {
         var topic = prefix.EndsWith("-repartition", StringComparison.Ordinal) ? prefix : prefix + "-repartition";
         // Consume the name indexes even if the steps are named after the topic.
-        var sink = _builder.NewName("KSTREAM-SINK-");
-        var filter = _builder.NewName("KSTREAM-FILTER-");
-        var source = _builder.NewName("KSTREAM-SOURCE-");
+        var sinkName = _builder.NewName("KSTREAM-SINK-");
+        var filterName = _builder.NewName("KSTREAM-FILTER-");
+        var sourceName = _builder.NewName("KSTREAM-SOURCE-");
         if (!IsGenerated(prefix))
         {
-            sink = topic + "-sink";
-            filter = topic + "-filter";
-            source = topic + "-source";
+            sinkName = topic + "-sink";
+            filterName = topic + "-filter";
+            sourceName = topic + "-source";
         }
 
         _builder.Topology.AddInternalTopic(topic, partitions);
-        var pass = Add(filter, () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
-        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(sink, topic, null, keys, values, partitioner), pass);
-        var again = _builder.Topology.Add(new SourceDefinition<TKey, TValue>(source, [topic], null, keys, values, null));
-        return new KStream<TKey, TValue>(_builder, again, keys, values, [again.Name], isRekeyed: false);
+        var keyFilter = Add(filterName, () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
+        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys, values, partitioner), keyFilter);
+        var repartitionSource = _builder.Topology.Add(new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, null));
+        return new KStream<TKey, TValue>(_builder, repartitionSource, keys, values, [repartitionSource.Name], isRekeyed: false);
     }
 
     /// <summary>Whether a name has the form <c>KSTREAM-…-0000000001</c>.</summary>
-    private static bool IsGenerated(string name) => name.StartsWith("KSTREAM",
-        StringComparison.Ordinal) && name.Length > 17 && name[^11] == '-' && name.AsSpan(name.Length - 10).IndexOfAnyExceptInRange('0', '9') < 0;
+    private static bool IsGenerated(string name)
+    {
+        const string Prefix = "KSTREAM";
+        const int IndexDigits = 10;
+        if (!name.StartsWith(Prefix, StringComparison.Ordinal) || name.Length <= Prefix.Length + IndexDigits)
+        {
+            return false;
+        }
+
+        var indexStart = name.Length - IndexDigits;
+        return name[indexStart - 1] == '-' && !name.AsSpan(indexStart).ContainsAnyExceptInRange('0', '9');
+    }
 }

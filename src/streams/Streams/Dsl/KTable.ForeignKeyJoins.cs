@@ -42,7 +42,7 @@ public sealed partial class KTable<TKey, TValue>
         Materialized<TKey, TResult>? store, string? name)
     {
         const string Prefix = "KTABLE-FK-JOIN-";
-        string NameOf(string suffix, string madeUp) => _builder.NameOf(name is null ? null : name + suffix, madeUp);
+        string CreateName(string suffix, string generatedPrefix) => _builder.DeriveName(name, suffix, generatedPrefix);
         var topology = _builder.Topology;
         var keys = _keys ?? _builder.Serdes.For<TKey>();
         var values = _values ?? _builder.Serdes.For<TValue>();
@@ -51,61 +51,65 @@ public sealed partial class KTable<TKey, TValue>
         other.View.EnableOldValues(evenIfStored: true);
         View.EnableOldValues(evenIfStored: true);
 
-        var topic = NameOf("-subscription-registration", Prefix + "SUBSCRIPTION-REGISTRATION-") + "-topic";
-        var serdes = new ForeignKeySerdes<TKey, TValue, TOtherKey>(keys, values, otherKeys, topic);
-        var subscriptions = new SubscriptionSerde<TKey>(keys, topic + "-pk");
-        topology.AddInternalTopic(topic, null);
+        // 1. This table sends subscriptions, keyed by the foreign key.
+        var subscriptionTopic = CreateName("-subscription-registration", Prefix + "SUBSCRIPTION-REGISTRATION-") + "-topic";
+        var serdes = new ForeignKeySerdes<TKey, TValue, TOtherKey>(keys, values, otherKeys, subscriptionTopic);
+        var subscriptionSerde = new SubscriptionSerde<TKey>(keys, subscriptionTopic + "-pk");
+        topology.AddInternalTopic(subscriptionTopic, null);
         var senders = new ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>>();
-        bool AskAgain(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.AskAgain(entry);
+        bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.AskAgain(entry);
 
-        var send = Add(
-            NameOf("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
+        var subscriptionSender = Add(
+            CreateName("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
             () => new ForeignKeySend<TKey, TValue, TOtherKey>(foreignKey, serdes, isLeft, senders));
-        topology.Add(new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(NameOf("-subscription-registration-sink", "KTABLE-SINK-"), topic,
-            null, otherKeys, subscriptions, null), send);
-        var received = topology.Add(
+        topology.Add(new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(CreateName("-subscription-registration-sink", "KTABLE-SINK-"), subscriptionTopic,
+            null, otherKeys, subscriptionSerde, null), subscriptionSender);
+        var subscriptionSource = topology.Add(
             new SourceDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
-                NameOf("-subscription-registration-source", "KTABLE-SOURCE-"), [topic], null, otherKeys, subscriptions, null));
-        topology.Copartition(other._sources.Add(received.Name));
+                CreateName("-subscription-registration-source", "KTABLE-SOURCE-"), [subscriptionTopic], null, otherKeys, subscriptionSerde, null));
+        topology.Copartition(other._sources.Add(subscriptionSource.Name));
 
-        var subscriberStore = NameOf("-subscription-store", Prefix + "SUBSCRIPTION-STATE-STORE-");
+        // 2. The other table's task stores them, and responds to each subscription and to each change of its table.
+        var subscriberStore = CreateName("-subscription-store", Prefix + "SUBSCRIPTION-STATE-STORE-");
         Subscribers<TKey, TOtherKey> CreateSubscribers() => new(subscriberStore, serdes.CreateKeys(), serdes.CreateOtherKeys());
-        var remember = topology.Add(
-            new ProcessorDefinition(NameOf("-subscription-receive", Prefix + "SUBSCRIPTION-PROCESSOR-"),
-                () => new ForeignKeyReceive<TKey, TOtherKey>(CreateSubscribers())), received);
-        var response = topology.Add(
+        var subscriptionReceiver = topology.Add(
+            new ProcessorDefinition(CreateName("-subscription-receive", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+                () => new ForeignKeyReceive<TKey, TOtherKey>(CreateSubscribers())), subscriptionSource);
+        var responder = topology.Add(
             new ProcessorDefinition(
-                NameOf("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+                CreateName("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"),
                 () => new ForeignKeyResponder<TKey, TOtherKey, TOther>(other.View.CreateGetter())),
-            remember);
-        var tell = other.Add(NameOf("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+            subscriptionReceiver);
+        var changeNotifier = other.Add(CreateName("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
             () => new ForeignKeyChange<TKey, TOtherKey, TOther>(CreateSubscribers()));
-        topology.AddStore(JoinStores.Subscribers(subscriberStore, subscriptions), remember, tell);
-        topology.Connect([response], other.View.Stores);
+        topology.AddStore(JoinStores.Subscribers(subscriberStore, subscriptionSerde), subscriptionReceiver, changeNotifier);
+        topology.Connect([responder], other.View.Stores);
 
-        var responseTopic = NameOf("-subscription-response", Prefix + "SUBSCRIPTION-RESPONSE-") + "-topic";
-        var results = new SubscriptionResponseSerde<TOther>(otherValues, responseTopic);
+        // 3. The responses return to this table's task, which joins them with its current values.
+        var responseTopic = CreateName("-subscription-response", Prefix + "SUBSCRIPTION-RESPONSE-") + "-topic";
+        var responseSerde = new SubscriptionResponseSerde<TOther>(otherValues, responseTopic);
         topology.AddInternalTopic(responseTopic, null);
         topology.Add(
             new SinkDefinition<TKey, SubscriptionResponse<TOther>>(
-                NameOf("-subscription-response-sink", "KTABLE-SINK-"), responseTopic, null, keys, results,
+                CreateName("-subscription-response-sink", "KTABLE-SINK-"), responseTopic, null, keys, responseSerde,
                 static (_, _, value, _) => value.Partition),
-            response,
-            tell);
-        var responded = topology.Add(
+            responder,
+            changeNotifier);
+        var responseSource = topology.Add(
             new SourceDefinition<TKey, SubscriptionResponse<TOther>>(
-                NameOf("-subscription-response-source", "KTABLE-SOURCE-"), [responseTopic], null, keys, results, null));
-        var sources = _sources.Add(responded.Name);
+                CreateName("-subscription-response-source", "KTABLE-SOURCE-"), [responseTopic], null, keys, responseSerde, null));
+        var sources = _sources.Add(responseSource.Name);
         topology.Copartition(sources);
-        var result = topology.Add(
+        var resolver = topology.Add(
             new ProcessorDefinition(
-                NameOf("-subscription-response-resolver", Prefix + "SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR-"),
-                () => new ForeignKeyResult<TKey, TValue, TOther, TResult>(View.CreateGetter(), serdes.CreateValues(), join, isLeft, AskAgain)),
-            responded);
-        topology.Connect([result], View.Stores);
+                CreateName("-subscription-response-resolver", Prefix + "SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR-"),
+                () => new ForeignKeyResult<TKey, TValue, TOther, TResult>(View.CreateGetter(), serdes.CreateValues(), join, isLeft, TryResubscribe)),
+            responseSource);
+        topology.Connect([resolver], View.Stores);
 
-        var table = NameOf("-result", Prefix + "OUTPUT-");
-        return _builder.AddTable(table, result, store?.Name ?? _builder.NewStoreName(Prefix + "OUTPUT-"), store, keys,
-            store?.Values ?? _builder.Serdes.For<TResult>(), sources);
+        var tableName = CreateName("-result", Prefix + "OUTPUT-");
+        var storeName = store?.Name ?? _builder.NewStoreName(Prefix + "OUTPUT-");
+        var resultValues = store?.Values ?? _builder.Serdes.For<TResult>();
+        return _builder.AddTable(tableName, resolver, storeName, store, keys, resultValues, sources);
     }
 }

@@ -10,27 +10,25 @@ public sealed partial class KTable<TKey, TValue>
         var wait = suppressed.Limit ?? WindowsCloseAfter();
         // Unlike other steps, a named suppression consumes no name indexes.
         var nodeName = name ?? _builder.NewName("KTABLE-SUPPRESS-");
-        var store = name is null ? _builder.NewStoreName("KTABLE-SUPPRESS-") : name + "-store";
-        var config = suppressed.Buffer with
-        {
-            WhenFull = suppressed.Buffer.WhenFull ?? (suppressed.UntilClose ? BufferFullStrategy.ShutDown : BufferFullStrategy.EmitEarly)
-        };
+        var storeName = name is null ? _builder.NewStoreName("KTABLE-SUPPRESS-") : name + "-store";
+        var defaultWhenFull = suppressed.UntilClose ? BufferFullStrategy.ShutDown : BufferFullStrategy.EmitEarly;
+        var config = suppressed.Buffer with { WhenFull = suppressed.Buffer.WhenFull ?? defaultWhenFull };
         View.EnableOldValues(evenIfStored: true);
-        var node = Add(nodeName, () => new Suppress<TKey, TValue>(store, suppressed, config, Milliseconds.Of(wait)));
+        var node = Add(nodeName, () => new Suppress<TKey, TValue>(storeName, suppressed, config, Milliseconds.Of(wait)));
         var keys = _keys ?? _builder.Serdes.For<TKey>();
         var values = _values ?? _builder.Serdes.For<TValue>();
-        _builder.Topology.AddStore(
-            new StoreDefinition<SuppressBuffer<TKey, TValue>>(
-                store,
-                (buffer, context, changelog) => new SuppressBuffer<TKey, TValue>(
-                    buffer, context.Memory.CreateBuffer($"{buffer}-{context.Id}"), keys, values, context, changelog))
-            {
-                IsLogged = config.IsLogged,
-                AwaitsWindows = suppressed.UntilClose,
-                TopicSettings = config.TopicSettings,
-            },
-            node);
-        return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, store), _keys, _values, _sources);
+        var definition = new StoreDefinition<SuppressBuffer<TKey, TValue>>(storeName, (bufferName, context, changelog) =>
+        {
+            var entries = context.Memory.CreateBuffer($"{bufferName}-{context.Id}");
+            return new SuppressBuffer<TKey, TValue>(bufferName, entries, keys, values, context, changelog);
+        })
+        {
+            IsLogged = config.IsLogged,
+            AwaitsWindows = suppressed.UntilClose,
+            TopicSettings = config.TopicSettings,
+        };
+        _builder.Topology.AddStore(definition, node);
+        return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, storeName), _keys, _values, _sources);
     }
 
     private TimeSpan WindowsCloseAfter()

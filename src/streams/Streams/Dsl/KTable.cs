@@ -30,11 +30,11 @@ public sealed partial class KTable<TKey, TValue>
 
     /// <summary>The entries for which the condition holds.</summary>
     public KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Filter(predicate, keeps: true, store, name);
+        Filter(predicate, keepsMatches: true, store, name);
 
     /// <summary>The entries for which the condition does not hold.</summary>
     public KTable<TKey, TValue> FilterNot(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Filter(predicate, keeps: false, store, name);
+        Filter(predicate, keepsMatches: false, store, name);
 
     /// <summary>Changes the value of each entry. Without a named store, the function runs again whenever a later step needs the value.</summary>
     public KTable<TKey, TNewValue> MapValues<TNewValue>(
@@ -44,12 +44,14 @@ public sealed partial class KTable<TKey, TValue>
     /// <summary>Changes the value of each entry. Without a named store, the function runs again whenever a later step needs the value.</summary>
     public KTable<TKey, TNewValue> MapValues<TNewValue>(
         Func<TKey, TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
-        Derive("KTABLE-MAPVALUES-", (key, value) => Maybe.Of(map(key, value)), store, name, leavesOutNothings: false, null);
+        Derive("KTABLE-MAPVALUES-", (key, value) => Maybe.Of(map(key, value)), store, name, skipsRedundantTombstones: false, null);
 
     /// <summary>The table's changes as a stream. A record without a value is a deletion.</summary>
-    public KStream<TKey, TValue> ToStream(string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>()), _keys, _values,
-            _sources, isRekeyed: false);
+    public KStream<TKey, TValue> ToStream(string? name = null)
+    {
+        var node = Add(_builder.NameOf(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>());
+        return new(_builder, node, _keys, _values, _sources, isRekeyed: false);
+    }
 
     /// <summary>As <see cref="ToStream(string)"/>, with other keys.</summary>
     public KStream<TNewKey, TValue> ToStream<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null) => ToStream(name).SelectKey(select);
@@ -84,16 +86,18 @@ public sealed partial class KTable<TKey, TValue>
 
     private NodeDefinition Add(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
 
-    private KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, bool keeps, Materialized<TKey, TValue>? store, string? name)
+    private KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, bool keepsMatches, Materialized<TKey, TValue>? store, string? name)
     {
         // Ask for old values if they are available, so that no deletion is emitted for an entry that never passed the filter.
         View.EnableOldValues(evenIfStored: false);
-        return Derive("KTABLE-FILTER-", (key, value) => predicate(key, value) == keeps ? new Maybe<TValue>(value) : default, store, name,
-            leavesOutNothings: !View.IsVersioned, _values);
+        return Derive("KTABLE-FILTER-", ApplyFilter, store, name, skipsRedundantTombstones: !View.IsVersioned, _values);
+
+        Maybe<TValue> ApplyFilter(TKey key, TValue value) =>
+            predicate(key, value) == keepsMatches ? new Maybe<TValue>(value) : default;
     }
 
     private KTable<TKey, TNewValue> Derive<TNewValue>(
-        string prefix, Func<TKey, TValue, Maybe<TNewValue>> derive, Materialized<TKey, TNewValue>? store, string? name, bool leavesOutNothings,
+        string prefix, Func<TKey, TValue, Maybe<TNewValue>> derive, Materialized<TKey, TNewValue>? store, string? name, bool skipsRedundantTombstones,
         ISerde<TNewValue>? values)
     {
         if (store is { Name: null })
@@ -104,12 +108,12 @@ public sealed partial class KTable<TKey, TValue>
 
         var storeName = store?.Name;
         var view = new DerivedView<TKey, TValue, TNewValue>(View, derive, storeName, store?.History is not null);
-        if (View.SendsOldValues && leavesOutNothings)
+        if (View.SendsOldValues && skipsRedundantTombstones)
         {
             view.EnableOldValues(evenIfStored: false);
         }
 
-        var node = Add(_builder.NameOf(name, prefix), () => new TableDerive<TKey, TValue, TNewValue>(view, derive, storeName, leavesOutNothings));
+        var node = Add(_builder.NameOf(name, prefix), () => new TableDerive<TKey, TValue, TNewValue>(view, derive, storeName, skipsRedundantTombstones));
         AddStore(store, node, values);
         return new KTable<TKey, TNewValue>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, _sources);
     }
@@ -126,8 +130,13 @@ public sealed partial class KTable<TKey, TValue>
     private KTable<TKey, TResult> Join<TOther, TResult>(
         KTable<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinKind kind, Materialized<TKey, TResult>? store, string? name)
     {
-        var storeName = store is null ? null : store.Name ?? _builder.NewStoreName("KTABLE-MERGE-");
-        var merge = _builder.NameOf(name, "KTABLE-MERGE-");
+        if (store is { Name: null })
+        {
+            store = store with { Name = _builder.NewStoreName("KTABLE-MERGE-") };
+        }
+
+        var storeName = store?.Name;
+        var mergeName = _builder.NameOf(name, "KTABLE-MERGE-");
         if (kind != JoinKind.Inner)
         {
             View.EnableOldValues(evenIfStored: true);
@@ -138,23 +147,31 @@ public sealed partial class KTable<TKey, TValue>
             other.View.EnableOldValues(evenIfStored: true);
         }
 
-        TResult Result(TKey key, Maybe<TValue> value, Maybe<TOther> partner) => join(value.Value, partner.Value);
+        TResult JoinValues(TKey key, Maybe<TValue> value, Maybe<TOther> partner) => join(value.Value, partner.Value);
+
+        void EnableOldValuesOfBothTables()
+        {
+            View.EnableOldValues(evenIfStored: true);
+            other.View.EnableOldValues(evenIfStored: true);
+        }
+
         var view = new JoinedView<TKey, TResult>(
             [.. View.Stores.Union(other.View.Stores)],
-            () => new JoinGetter<TKey, TValue, TOther, TResult>(View.CreateGetter(), other.View.CreateGetter(), kind, Result),
-            () => _ = View.EnableOldValues(evenIfStored: true) | other.View.EnableOldValues(evenIfStored: true),
+            () => new JoinGetter<TKey, TValue, TOther, TResult>(View.CreateGetter(), other.View.CreateGetter(), kind, JoinValues),
+            EnableOldValuesOfBothTables,
             storeName);
-        var thisName = _builder.NameOf(name is null ? null : name + "-join-this", "KTABLE-JOINTHIS-");
-        var otherName = _builder.NameOf(name is null ? null : name + "-join-other", "KTABLE-JOINOTHER-");
+
+        var thisName = _builder.DeriveName(name, "-join-this", "KTABLE-JOINTHIS-");
+        var otherName = _builder.DeriveName(name, "-join-other", "KTABLE-JOINOTHER-");
         var thisSide = Add(
-            thisName, () => new TableJoinSide<TKey, TValue, TOther, TResult>(view, other.View.CreateGetter(), kind, isThis: true, Result));
+            thisName, () => new TableJoinSide<TKey, TValue, TOther, TResult>(view, other.View.CreateGetter(), kind, isThis: true, JoinValues));
         var otherSide = other.Add(otherName, () => new TableJoinSide<TKey, TOther, TValue, TResult>(view, View.CreateGetter(), kind, isThis: false,
-            (key, partner, value) => Result(key, value, partner)));
+            (key, partner, value) => JoinValues(key, value, partner)));
         _builder.Topology.Connect([thisSide], other.View.Stores);
         _builder.Topology.Connect([otherSide], View.Stores);
         var node = _builder.Topology.Add(
-            new ProcessorDefinition(merge, () => new TableJoinMerge<TKey, TResult>(view, storeName)), thisSide, otherSide);
-        AddStore(store is null ? null : store with { Name = storeName }, node, null);
+            new ProcessorDefinition(mergeName, () => new TableJoinMerge<TKey, TResult>(view, storeName)), thisSide, otherSide);
+        AddStore(store, node, values: null);
         var sources = _sources.Union(other._sources);
         _builder.Topology.Copartition(sources);
         return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values, sources);

@@ -77,13 +77,13 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     /// <returns>Disposing it ends the calls.</returns>
     public IDisposable Schedule(TimeSpan interval, PunctuationTime by, Action<DateTimeOffset> action, DateTimeOffset? start = null)
     {
-        void Call(DateTimeOffset now)
+        void RunAction(DateTimeOffset now)
         {
             _task.RecordTimeMs = now.ToUnixTimeMilliseconds();
             action(now);
         }
 
-        return _task.Punctuations.Add(interval, by, _task.StreamTimeMs, Call, start);
+        return _task.Punctuations.Add(interval, by, _task.StreamTimeMs, RunAction, start);
     }
 }
 

@@ -51,9 +51,13 @@ public abstract class SerdeSource
         {
             if (Nullable.GetUnderlyingType(typeof(T)) is { } underlying)
             {
-                return typeof(Known<>).MakeGenericType(underlying).GetProperty(nameof(Serde))!.GetValue(null) is null
-                    ? null
-                    : (ISerde<T>)Activator.CreateInstance(typeof(NullableSerde<>).MakeGenericType(underlying))!;
+                var underlyingSerde = typeof(Known<>).MakeGenericType(underlying).GetProperty(nameof(Serde))!.GetValue(null);
+                if (underlyingSerde is null)
+                {
+                    return null;
+                }
+
+                return (ISerde<T>)Activator.CreateInstance(typeof(NullableSerde<>).MakeGenericType(underlying))!;
             }
 
             try

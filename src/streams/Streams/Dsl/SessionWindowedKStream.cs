@@ -22,7 +22,7 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)
     {
         _group.SkipNameIndex(store);
-        return Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, one, other) => one + other, store, name);
+        return Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, left, right) => left + right, store, name);
     }
 
     /// <summary>Aggregates the records of each session.</summary>
@@ -45,15 +45,20 @@ public sealed class SessionWindowedKStream<TKey, TValue>
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
     public KTable<Windowed<TKey>, TValue> Reduce(
-        Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build(
+        Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null)
+    {
+        return Build(
             "KSTREAM-REDUCE-",
             store,
             name,
             _group.SerdesInUse.Values,
-            () => default,
-            (_, value, before) => before.Has ? combine(before.Value, value) : value,
-            (_, before, session) => before.Has ? combine(before.Value, session) : session);
+            initial: () => default,
+            add: (_, value, aggregate) => CombineOrStart(aggregate, value),
+            merge: (_, aggregate, session) => CombineOrStart(aggregate, session));
+
+        TValue CombineOrStart(Maybe<TValue> aggregate, TValue value) =>
+            aggregate.Has ? combine(aggregate.Value, value) : value;
+    }
 
     private KTable<Windowed<TKey>, TResult> Build<TResult>(
         string prefix,

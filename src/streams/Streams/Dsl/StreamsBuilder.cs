@@ -27,9 +27,15 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     /// <exception cref="StreamsException">The name is taken, or another source reads a topic in another way.</exception>
     public KStream<TKey, TValue> Stream<TKey, TValue>(
         IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
-        OffsetReset? offsetReset = null, string? name = null) =>
-        Stream(topics.Count > 0 ? topics : throw new ArgumentException("A stream needs a topic.", nameof(topics)), pattern: null, keys,
-            values, timestamps, offsetReset, name);
+        OffsetReset? offsetReset = null, string? name = null)
+    {
+        if (topics.Count == 0)
+        {
+            throw new ArgumentException("A stream needs a topic.", nameof(topics));
+        }
+
+        return Stream(topics, pattern: null, keys, values, timestamps, offsetReset, name);
+    }
 
     /// <summary>The records of all topics whose names match, including topics created later.</summary>
     /// <exception cref="StreamsException">The name is taken, or another source reads a topic in another way.</exception>
@@ -47,8 +53,8 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         var storeName = store?.Name ?? NewStoreName(topic + "-");
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
-        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
-            [topic], null, keys, values, timestamps)
+        var sourceName = DeriveName(name, "-source", "KSTREAM-SOURCE-");
+        var source = Topology.Add(new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, timestamps)
         {
             OffsetReset = offsetReset
         });
@@ -63,8 +69,8 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         var storeName = store?.Name ?? NewStoreName(topic + "-");
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
-        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
-            [topic], null, keys, values, null)
+        var sourceName = DeriveName(name, "-source", "KSTREAM-SOURCE-");
+        var source = Topology.Add(new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, null)
         {
             IsGlobal = true
         });
@@ -94,8 +100,15 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     /// <summary>A named step consumes a name index too, so that naming a step does not change the generated names of later steps.</summary>
     internal string NameOf(string? name, string prefix)
     {
-        var number = NewName(prefix);
-        return name ?? number;
+        var generatedName = NewName(prefix);
+        return name ?? generatedName;
+    }
+
+    /// <summary>Names one of an operator's steps: the operator's name with a suffix, or else a generated name.</summary>
+    internal string DeriveName(string? operatorName, string suffix, string generatedPrefix)
+    {
+        var stepName = operatorName is null ? null : operatorName + suffix;
+        return NameOf(stepName, generatedPrefix);
     }
 
     internal string NewStoreName(string prefix) => NewName($"{prefix}STATE-STORE-");

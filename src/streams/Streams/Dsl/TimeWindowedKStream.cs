@@ -34,8 +34,8 @@ public sealed class TimeWindowedKStream<TKey, TValue>
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Build("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
         {
-            var old = before.Has ? before.Value : initial();
-            return (add(key, value, old), Maybe.Of(old));
+            var previousAggregate = before.Has ? before.Value : initial();
+            return (add(key, value, previousAggregate), Maybe.Of(previousAggregate));
         });
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>

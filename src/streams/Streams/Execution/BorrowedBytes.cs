@@ -16,7 +16,7 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
     private byte[] _buffer = [];
     private int _used;
 
-    /// <summary>The same record with bytes of its own.</summary>
+    /// <summary>Copies the record's key and value out of the shared buffer.</summary>
     public static ConsumedRecord<byte[], byte[]> Copy(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
         new(record.Topic, record.Partition, record.Offset, record.Timestamp, Copy(record.Key), Copy(record.Value), record.Headers)
         {
@@ -40,10 +40,10 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
             _buffer = GC.AllocateUninitializedArray<byte>(Math.Min(MaxBytes, 2 * (_used + bytes.Length)));
         }
 
-        var lent = new ArraySegment<byte>(_buffer, _used, bytes.Length);
-        bytes.CopyTo(lent);
+        var segment = new ArraySegment<byte>(_buffer, _used, bytes.Length);
+        bytes.CopyTo(segment);
         _used += bytes.Length;
-        return lent;
+        return segment;
     }
 
     /// <summary>Lets the next batch overwrite this one. The consumer must not be reading.</summary>

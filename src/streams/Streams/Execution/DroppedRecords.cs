@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Counts dropped records, such as those that are too late for their window or lack a key that a step needs.</summary>
-/// <param name="tell">As <see cref="StreamsOptions.OnDropped"/>.</param>
-internal sealed partial class DroppedRecords(ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? tell = null)
+/// <param name="onDropped">As <see cref="StreamsOptions.OnDropped"/>.</param>
+internal sealed partial class DroppedRecords(ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? onDropped = null)
 {
     public const string Unreadable = "it cannot be read";
 
@@ -26,17 +26,18 @@ internal sealed partial class DroppedRecords(ILogger logger, Action<string, (Top
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
     /// <summary>
-    /// Counts a dropped record. Only the first one per reason is logged, because a topic without keys would otherwise fill the log. An owner
-    /// that gets each record logs by itself.
+    /// Counts a dropped record. Only the first one per reason is logged, because a topic without keys would otherwise
+    /// fill the log. Nothing is logged if there is a callback, which does its own logging.
     /// </summary>
     public void CountDrop(string reason, (TopicPartition Partition, long Offset)? source)
     {
-        if (_counts.AddOrUpdate(reason, 1, static (_, count) => count + 1) == 1 && tell is null)
+        var dropCount = _counts.AddOrUpdate(reason, 1, static (_, count) => count + 1);
+        if (dropCount == 1 && onDropped is null)
         {
             First(logger, source?.Partition, source?.Offset, reason);
         }
 
-        tell?.Invoke(reason, source);
+        onDropped?.Invoke(reason, source);
     }
 
     [LoggerMessage(

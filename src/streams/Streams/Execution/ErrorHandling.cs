@@ -23,15 +23,15 @@ public sealed record FailedRecord(ConsumedRecord<byte[], byte[]> Record, Excepti
 
 /// <summary>Handles records that cannot be read, or whose processing throws. A record is never skipped for an error that it did not cause.</summary>
 internal sealed class ErrorHandling(
-    Func<FailedRecord, ErrorResponse> unreadable, Func<FailedRecord, ErrorResponse> unprocessed, Action<FailedRecord> deadLetter)
+    Func<FailedRecord, ErrorResponse> onUnreadable, Func<FailedRecord, ErrorResponse> onUnprocessed, Action<FailedRecord> sendDeadLetter)
 {
     public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnreadable(FailedRecord failed) => Skip(unreadable, failed);
+    public bool SkipUnreadable(FailedRecord failed) => Skip(onUnreadable, failed);
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnprocessed(FailedRecord failed) => Skip(unprocessed, failed);
+    public bool SkipUnprocessed(FailedRecord failed) => Skip(onUnprocessed, failed);
 
     private bool Skip(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)
     {
@@ -40,7 +40,7 @@ internal sealed class ErrorHandling(
             return false;
         }
 
-        deadLetter(failed);
+        sendDeadLetter(failed);
         return true;
     }
 }

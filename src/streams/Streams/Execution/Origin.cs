@@ -3,7 +3,15 @@ using System.Buffers.Binary;
 namespace Milena.Streams;
 
 /// <summary>A header that identifies the task that wrote a record to a <see cref="TimedTopic"/>. The reading task removes it.</summary>
-/// <remarks>Big-endian: the topic's number (16 bits), the writer (32), and the limit (64) where there is one.</remarks>
+/// <remarks>
+/// The header's value, big-endian:
+/// <code>
+/// position  type   field
+/// 0         int16  number of the topic
+/// 2         int32  writer
+/// 6         int64  limit; absent if there is none
+/// </code>
+/// </remarks>
 /// <param name="Writer">The partition number of the writing task.</param>
 /// <param name="LimitMs">
 /// The writer may still send earlier records, down to this time, because it reads timed topics itself or waits for service calls.
@@ -11,6 +19,7 @@ namespace Milena.Streams;
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
     private const string Header = "milena.from";
+    private const int WriterPosition = sizeof(short);
     private const int LimitAt = sizeof(short) + sizeof(int);
 
     /// <returns>Null for a record that an earlier version has written, which may carry the header of an earlier topic.</returns>
@@ -18,13 +27,21 @@ internal readonly record struct Origin(int Writer, long LimitMs)
     {
         for (var i = headers.Count - 1; i >= 0; i--)
         {
-            if (headers[i] is { Key: Header, Value: { Length: LimitAt or LimitAt + sizeof(long) } bytes })
+            if (headers[i] is not { Key: Header, Value: { Length: LimitAt or LimitAt + sizeof(long) } bytes })
             {
-                headers = headers.Count == 1 ? [] : [.. headers.Where(header => header.Key != Header)];
-                var limitMs = bytes.Length > LimitAt ? BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(LimitAt)) : long.MaxValue;
-                var writer = BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(sizeof(short)));
-                return BinaryPrimitives.ReadInt16BigEndian(bytes) == topic.Number ? new Origin(writer, limitMs) : null;
+                continue;
             }
+
+            headers = headers.Count == 1 ? [] : [.. headers.Where(header => header.Key != Header)];
+            if (BinaryPrimitives.ReadInt16BigEndian(bytes) != topic.Number)
+            {
+                return null;
+            }
+
+            var writer = BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(WriterPosition));
+            var hasLimit = bytes.Length > LimitAt;
+            var limitMs = hasLimit ? BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(LimitAt)) : long.MaxValue;
+            return new Origin(writer, limitMs);
         }
 
         return null;
@@ -32,10 +49,11 @@ internal readonly record struct Origin(int Writer, long LimitMs)
 
     public KeyValuePair<string, byte[]?> HeaderFor(TimedTopic topic)
     {
-        var bytes = new byte[LimitMs == long.MaxValue ? LimitAt : LimitAt + sizeof(long)];
+        var hasLimit = LimitMs != long.MaxValue;
+        var bytes = new byte[hasLimit ? LimitAt + sizeof(long) : LimitAt];
         BinaryPrimitives.WriteInt16BigEndian(bytes, (short)topic.Number);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(sizeof(short)), Writer);
-        if (bytes.Length > LimitAt)
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(WriterPosition), Writer);
+        if (hasLimit)
         {
             BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(LimitAt), LimitMs);
         }

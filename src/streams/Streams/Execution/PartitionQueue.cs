@@ -11,7 +11,7 @@ public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(Record<TKey, TVa
 /// <summary>Records of one partition that wait for their task.</summary>
 internal abstract class PartitionQueue(TopicPartition partition)
 {
-    /// <summary>The records with bytes of their own. They come before the lent ones.</summary>
+    /// <summary>The records that own their bytes. They come before the borrowed ones.</summary>
     private readonly Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> _owned = new();
     private readonly Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> _borrowed = new();
 
@@ -37,7 +37,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
     public long? DoneOffset { get; protected set; }
 
-    /// <summary>The leader epoch of the last of them.</summary>
+    /// <summary>The leader epoch of the last processed record.</summary>
     public int DoneEpoch { get; protected set; } = -1;
 
     /// <summary>The latest time of the records that the task is done with; -1 before the first.</summary>
@@ -73,7 +73,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// </summary>
     public void AddBorrowed(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowed.Enqueue(record);
 
-    /// <summary>Gives the lent records that still wait bytes of their own.</summary>
+    /// <summary>Copies the waiting borrowed records out of the consumer's shared buffer.</summary>
     public void CopyBorrowed()
     {
         while (_borrowed.TryDequeue(out var record))
@@ -87,7 +87,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
 }
 
 internal sealed class PartitionQueue<TKey, TValue>(
-    Receiver<TKey, TValue> first, TopicPartition partition, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? timestamps,
+    Receiver<TKey, TValue> sourceNode, TopicPartition partition, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? extractTimestamp,
     TaskContext context, ErrorHandling errors)
     : PartitionQueue(partition)
 {
@@ -144,12 +144,13 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             context.RecordTimeMs = record.TimestampMs;
             context.StreamTimeMs = Math.Max(context.StreamTimeMs, record.TimestampMs);
-            if (origin is var (writer, limitMs))
+            if (origin is { } header)
             {
-                context.Watermarks.WriterMs = Watermark!.Observe(writer, Math.Min(record.TimestampMs, Math.Min(limitMs, context.Calls.FirstHeldMs)));
+                var limitMs = Math.Min(header.LimitMs, context.Calls.FirstHeldMs);
+                context.Watermarks.WriterMs = Watermark!.Observe(header.Writer, Math.Min(record.TimestampMs, limitMs));
             }
 
-            Process(record);
+            ForwardToSource(record);
             context.Watermarks.WriterMs = -1;
         }
 
@@ -158,11 +159,11 @@ internal sealed class PartitionQueue<TKey, TValue>(
         DoneTimeMs = Math.Max(DoneTimeMs, record.TimestampMs);
     }
 
-    private void Process(in Record<TKey, TValue> record)
+    private void ForwardToSource(in Record<TKey, TValue> record)
     {
         try
         {
-            first.Receive(record);
+            sourceNode.Receive(record);
         }
         catch (Exception e) when (e is not StreamsException)
         {
@@ -174,21 +175,19 @@ internal sealed class PartitionQueue<TKey, TValue>(
     {
         var headers = record.Headers;
         var origin = Watermark is null ? null : Origin.Take(Watermark.Topic, ref headers);
-        Record<TKey, TValue> read;
+        Record<TKey, TValue> decoded;
         _isKeyUnreadable = true;
         try
         {
             var key = record.Key.Array is null ? default : new Maybe<TKey>(_keys.Read(record.Key, record.Headers));
             _isKeyUnreadable = false;
-            read = new Record<TKey, TValue>(
-                key,
-                record.Value.Array is null ? default : new Maybe<TValue>(_values.Read(record.Value, record.Headers)),
-                record.Timestamp.ToUnixTimeMilliseconds(),
-                headers);
-            if (timestamps is not null)
+            var value = record.Value.Array is null ? default : new Maybe<TValue>(_values.Read(record.Value, record.Headers));
+            decoded = new Record<TKey, TValue>(key, value, record.Timestamp.ToUnixTimeMilliseconds(), headers);
+            if (extractTimestamp is not null)
             {
-                read = new Record<TKey, TValue>(read.MaybeKey, read.MaybeValue,
-                    timestamps(read, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs)).ToUnixTimeMilliseconds(), read.Headers);
+                var timestamp = extractTimestamp(decoded, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs));
+                decoded = new Record<TKey, TValue>(
+                    decoded.MaybeKey, decoded.MaybeValue, timestamp.ToUnixTimeMilliseconds(), decoded.Headers);
             }
         }
         catch (Exception e)
@@ -197,8 +196,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
             return new Decoded(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), e, null);
         }
 
-        LatestMs = Math.Max(LatestMs, read.TimestampMs);
-        return new Decoded(read, null, origin);
+        LatestMs = Math.Max(LatestMs, decoded.TimestampMs);
+        return new Decoded(decoded, null, origin);
     }
 
     private readonly record struct Decoded(Record<TKey, TValue> Record, Exception? Error, Origin? Origin);

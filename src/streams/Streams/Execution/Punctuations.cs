@@ -24,13 +24,14 @@ internal sealed class Punctuations(TimeProvider time)
         var intervalMs = (long)interval.TotalMilliseconds;
         var nowMs = by == PunctuationTime.Clock ? NowMs : streamTimeMs;
         // With stream time and no start, the first call follows the next record with a timestamp.
-        var next = start?.ToUnixTimeMilliseconds() ?? (by == PunctuationTime.Clock ? nowMs + intervalMs : 0);
-        if (start is not null && next < nowMs)
+        var defaultStartMs = by == PunctuationTime.Clock ? nowMs + intervalMs : 0;
+        var nextMs = start?.ToUnixTimeMilliseconds() ?? defaultStartMs;
+        if (start is not null && nextMs < nowMs)
         {
-            next = nowMs - ((nowMs - next) % intervalMs) + intervalMs;
+            nextMs = SkipMissedIntervals(nextMs, intervalMs, nowMs);
         }
 
-        var entry = new Entry(by, intervalMs, action, _entries) { NextMs = next, AwaitsStart = next - nowMs > intervalMs };
+        var entry = new Entry(by, intervalMs, action, _entries) { NextMs = nextMs, AwaitsStart = nextMs - nowMs > intervalMs };
         _entries.Add(entry);
         return entry;
     }
@@ -38,36 +39,53 @@ internal sealed class Punctuations(TimeProvider time)
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <returns>Whether something was called.</returns>
-    public bool CallDue(long streamTimeMs) =>
-        _entries.Count > 0 && (CallDue(PunctuationTime.Stream, streamTimeMs) | CallDue(PunctuationTime.Clock, NowMs));
+    public bool CallDue(long streamTimeMs)
+    {
+        if (_entries.Count == 0)
+        {
+            return false;
+        }
+
+        var hasCalledByStreamTime = CallDue(PunctuationTime.Stream, streamTimeMs);
+        var hasCalledByClock = CallDue(PunctuationTime.Clock, NowMs);
+        return hasCalledByStreamTime || hasCalledByClock;
+    }
+
+    /// <summary>The first time after now that is a whole number of intervals after the missed time.</summary>
+    private static long SkipMissedIntervals(long missedMs, long intervalMs, long nowMs) =>
+        nowMs - ((nowMs - missedMs) % intervalMs) + intervalMs;
 
     private bool CallDue(PunctuationTime by, long nowMs)
     {
-        var any = false;
+        var hasCalled = false;
         foreach (var entry in _entries.Where(entry => entry.By == by && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
         {
             // The clock was set back. Move the next call back too, so that the action does not pause for that long.
             entry.NextMs = nowMs + ((entry.NextMs - nowMs - 1) % entry.IntervalMs) + 1;
         }
 
-        foreach (var entry in _entries.Where(entry => entry.By == by && entry.NextMs <= nowMs && nowMs >= 0).OrderBy(entry => entry.NextMs).ToList())
+        var dueEntries = _entries
+            .Where(entry => entry.By == by && entry.NextMs <= nowMs && nowMs >= 0)
+            .OrderBy(entry => entry.NextMs)
+            .ToList();
+        foreach (var entry in dueEntries)
         {
-            any = true;
+            hasCalled = true;
             entry.AwaitsStart = false;
             // Missed calls are not made up for.
             entry.NextMs += entry.IntervalMs;
             if (entry.NextMs <= nowMs)
             {
-                entry.NextMs = nowMs - ((nowMs - entry.NextMs) % entry.IntervalMs) + entry.IntervalMs;
+                entry.NextMs = SkipMissedIntervals(entry.NextMs, entry.IntervalMs, nowMs);
             }
 
             entry.Action(DateTimeOffset.FromUnixTimeMilliseconds(nowMs));
         }
 
-        return any;
+        return hasCalled;
     }
 
-    private sealed class Entry(PunctuationTime by, long intervalMs, Action<DateTimeOffset> action, List<Entry> all) : IDisposable
+    private sealed class Entry(PunctuationTime by, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
     {
         public PunctuationTime By => by;
 
@@ -80,6 +98,6 @@ internal sealed class Punctuations(TimeProvider time)
         /// <summary>Whether its first call may be further away than its interval is long.</summary>
         public bool AwaitsStart { get; set; }
 
-        public void Dispose() => all.Remove(this);
+        public void Dispose() => schedule.Remove(this);
     }
 }

@@ -37,8 +37,22 @@ internal sealed class ServiceCalls
     /// The time of the earliest record that waits for a call, and whose results are therefore still to come;
     /// <see cref="long.MaxValue"/> if there is none.
     /// </summary>
-    public long FirstHeldMs =>
-        _held.Count == 0 ? long.MaxValue : _held.Values.Min(offsets => offsets.Count > 0 ? offsets.First().Value.TimeMs : long.MaxValue);
+    public long FirstHeldMs
+    {
+        get
+        {
+            var earliestMs = long.MaxValue;
+            foreach (var (_, offsets) in _held)
+            {
+                if (offsets.Count > 0)
+                {
+                    earliestMs = Math.Min(earliestMs, offsets.First().Value.TimeMs);
+                }
+            }
+
+            return earliestMs;
+        }
+    }
 
     /// <summary>Keeps the current record from being committed until <see cref="RunContinuations"/> has handled the result of its call.</summary>
     /// <param name="isBehindState">Whether a step with a store comes before the call.</param>
@@ -46,16 +60,20 @@ internal sealed class ServiceCalls
     {
         var call = new Call(context.CurrentRecord, context.Source, context.RecordTimeMs)
         {
-            IsRepeatable = !isBehindState
-            && context.CurrentRecord is not null
+            IsRepeatable = !isBehindState && context.CurrentRecord is not null,
         };
         _unfinished++;
-        _unrepeatable += call.IsRepeatable ? 0 : 1;
+        if (!call.IsRepeatable)
+        {
+            _unrepeatable++;
+        }
+
         if (call.Origin is { } origin)
         {
             if (!_held.TryGetValue(origin.TopicPartition, out var offsets))
             {
-                _held[origin.TopicPartition] = offsets = [];
+                offsets = [];
+                _held[origin.TopicPartition] = offsets;
             }
 
             offsets[origin.Offset] = (offsets.GetValueOrDefault(origin.Offset).Calls + 1, call.RecordTimeMs);
@@ -68,7 +86,17 @@ internal sealed class ServiceCalls
     public long? FirstHeld(TopicPartition partition) =>
         _held.TryGetValue(partition, out var offsets) && offsets.Count > 0 ? offsets.First().Key : null;
 
-    public void SetFull(Node step, bool isFull) => _ = isFull ? _full.Add(step) : _full.Remove(step);
+    public void SetFull(Node step, bool isFull)
+    {
+        if (isFull)
+        {
+            _full.Add(step);
+        }
+        else
+        {
+            _full.Remove(step);
+        }
+    }
 
     public void Begin()
     {
@@ -79,12 +107,12 @@ internal sealed class ServiceCalls
     }
 
     /// <summary>Queues the continuation of a finished call for the task's thread.</summary>
-    public void End(Call call, Action goOn)
+    public void End(Call call, Action continuation)
     {
         lock (_ended)
         {
             _running--;
-            _ended.Enqueue((call, goOn));
+            _ended.Enqueue((call, continuation));
             Monitor.PulseAll(_ended);
         }
 
@@ -95,17 +123,19 @@ internal sealed class ServiceCalls
     /// <returns>Whether there were any.</returns>
     public bool RunContinuations(TaskContext context)
     {
-        var any = false;
+        var hasRunAny = false;
         // This runs before every record, so look without the lock. A call that ends just now raises Ended.
         while (_ended.Count > 0 && TryTake(out var ended))
         {
-            any = true;
-            var (call, goOn) = ended;
-            (context.CurrentRecord, context.Source, context.RecordTimeMs) = (call.Origin, call.Source, call.RecordTimeMs);
+            hasRunAny = true;
+            var (call, continuation) = ended;
+            context.CurrentRecord = call.Origin;
+            context.Source = call.Source;
+            context.RecordTimeMs = call.RecordTimeMs;
             call.IsDone = true;
             try
             {
-                goOn();
+                continuation();
             }
             catch (Exception e) when (e is not StreamsException)
             {
@@ -118,21 +148,21 @@ internal sealed class ServiceCalls
             }
         }
 
-        return any;
+        return hasRunAny;
     }
 
     /// <summary>Waits until a call has ended. Only tests do that.</summary>
     /// <returns>False if no call is running.</returns>
     /// <exception cref="TimeoutException">It takes too long.</exception>
-    public bool Wait(TimeSpan limit)
+    public bool Wait(TimeSpan timeout)
     {
         lock (_ended)
         {
             while (_ended.Count == 0 && _running > 0)
             {
-                if (!Monitor.Wait(_ended, limit))
+                if (!Monitor.Wait(_ended, timeout))
                 {
-                    throw new TimeoutException($"A call that the topology has begun did not end within {limit}.");
+                    throw new TimeoutException($"A call that the topology has begun did not end within {timeout}.");
                 }
             }
 
@@ -151,21 +181,25 @@ internal sealed class ServiceCalls
     private void Release(Call call)
     {
         _unfinished--;
-        _unrepeatable -= call.IsRepeatable ? 0 : 1;
+        if (!call.IsRepeatable)
+        {
+            _unrepeatable--;
+        }
+
         if (call.Origin is not { } origin)
         {
             return;
         }
 
         var offsets = _held[origin.TopicPartition];
-        if (offsets.Remove(origin.Offset, out var held) && held.Calls > 1)
+        if (offsets.Remove(origin.Offset, out var pending) && pending.Calls > 1)
         {
-            offsets[origin.Offset] = (held.Calls - 1, held.TimeMs);
+            offsets[origin.Offset] = (pending.Calls - 1, pending.TimeMs);
         }
     }
 
     /// <summary>A call for one record.</summary>
-    /// <param name="origin">The record that the task had in hand; null within a scheduled action.</param>
+    /// <param name="origin">The task's current record when the call began; null within a scheduled action.</param>
     public sealed class Call(ConsumedRecord<byte[], byte[]>? origin, (TopicPartition Partition, long Offset)? source, long recordTimeMs)
     {
         public ConsumedRecord<byte[], byte[]>? Origin => origin;

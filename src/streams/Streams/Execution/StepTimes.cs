@@ -11,10 +11,10 @@ internal sealed class StepTimes
     /// <summary>Registers a step, so that its time is committed from now on.</summary>
     /// <param name="step">A name that is unique to the step.</param>
     /// <returns>The step's committed time; -1 for none.</returns>
-    public long Restore(string step, Func<long> now)
+    public long Restore(string step, Func<long> getCurrentTimeMs)
     {
         var name = Uri.EscapeDataString(step);
-        _now[name] = now;
+        _now[name] = getCurrentTimeMs;
         return _before.Select(entry => entry.Others.GetValueOrDefault(name, entry.StreamTimeMs)).DefaultIfEmpty(-1).Max();
     }
 
@@ -23,6 +23,6 @@ internal sealed class StepTimes
         _now.Select(step => KeyValuePair.Create(step.Key, step.Value())).Where(step => step.Value != streamTimeMs);
 
     /// <summary>Takes over what was committed with the offset of one partition.</summary>
-    /// <param name="others">Steps that are not named had the time of the task.</param>
-    public void Take(long streamTimeMs, Dictionary<string, long> others) => _before.Add((streamTimeMs, others));
+    /// <param name="stepTimes">Steps that are not named had the time of the task.</param>
+    public void Take(long streamTimeMs, Dictionary<string, long> stepTimes) => _before.Add((streamTimeMs, stepTimes));
 }

@@ -31,36 +31,21 @@ internal sealed class StreamTask
         Context = context;
         _errors = errors;
         context.Errors = errors;
-        var names = _names = topology.NamesFor(context.ApplicationId);
-        var nodes = definitions.ToDictionary(definition => definition, definition => definition.Create(names));
+        _names = topology.NamesFor(context.ApplicationId);
+        var nodes = definitions.ToDictionary(definition => definition, definition => definition.Create(_names));
         var isGlobal = nodes.Keys.Any(node => node is GlobalTableDefinition);
-        bool IsOwn(string store) => isGlobal || !topology.Stores[store].IsGlobal;
-        var behindState = Behind(nodes.Keys.Where(node => node.Stores.Any(IsOwn)));
-        // A change that is logged before the call that it causes has ended would keep a repeated record from causing that call again.
-        var defersAll = context.IsAtLeastOnce && behindState.Any(definition => nodes.GetValueOrDefault(definition) is { MakesCalls: true });
-        foreach (var store in nodes.Keys.SelectMany(node => node.Stores).Distinct().Where(IsOwn).Select(name => topology.Stores[name]))
-        {
-            var changelog = store.IsLogged
-                ? new Changelog(
-                    context.Output, names.ChangelogOf(store.Name), context.Id.Partition, context.MaxWaitingBytes, defersAll, context.CanUndo)
-                : null;
-            if (changelog is not null)
-            {
-                _changelogs.Add(changelog);
-            }
+        bool IsOwnStore(string store) => isGlobal || !topology.Stores[store].IsGlobal;
+        var statefulSteps = nodes.Keys.Where(node => node.Stores.Any(IsOwnStore));
+        var behindState = Behind(statefulSteps);
 
-            try
-            {
-                var created = store.Create(context, changelog);
-                _stores.Add(store.Name, created);
-                context.Add(store.Name, created);
-            }
-            catch
-            {
-                // Nobody gets this task, so nobody else could close the stores that are open already.
-                CloseStores();
-                throw;
-            }
+        // A store change can cause a service call. If the change were logged before the call has ended, reprocessing
+        // the record after a failure would not repeat the call.
+        var defersAll = context.IsAtLeastOnce
+            && behindState.Any(definition => nodes.GetValueOrDefault(definition) is { MakesCalls: true });
+        var storeNames = nodes.Keys.SelectMany(node => node.Stores).Distinct().Where(IsOwnStore);
+        foreach (var storeName in storeNames)
+        {
+            CreateStore(topology.Stores[storeName], context, defersAll);
         }
 
         foreach (var (definition, node) in nodes)
@@ -111,17 +96,9 @@ internal sealed class StreamTask
     /// The offsets to commit, with the task's times, for each partition with a processed record. An offset never passes a record that
     /// waits for a service call.
     /// </summary>
-    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions
-    {
-        get
-        {
-            return _queues.Values.Where(queue => queue.DoneOffset is not null).Select(queue => KeyValuePair.Create(
-                queue.Partition,
-                Context.Calls.FirstHeld(queue.Partition) is { } held
-                    ? new CommittedOffset(held, TaskTimes.Write(Context, Math.Min(queue.DoneTimeMs, Context.Calls.FirstHeldMs)))
-                    : new CommittedOffset(queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch)));
-        }
-    }
+    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions => _queues.Values
+        .Where(queue => queue.DoneOffset is not null)
+        .Select(queue => KeyValuePair.Create(queue.Partition, GetOffsetToCommit(queue)));
 
     /// <summary>Called once, after the stores were restored.</summary>
     public void Open()
@@ -133,7 +110,7 @@ internal sealed class StreamTask
     /// <returns>Whether a source reads that topic.</returns>
     public bool Reads(string topic) => Find(topic) is not null;
 
-    /// <summary>Has the task read a partition.</summary>
+    /// <summary>Adds an input partition to the task.</summary>
     public void Read(TopicPartition partition)
     {
         var source = Find(partition.Topic) ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
@@ -174,17 +151,22 @@ internal sealed class StreamTask
     /// <returns>False when there is nothing to do, or too many calls run. <see cref="ServiceCalls.Ended"/> says when one has ended.</returns>
     public bool Process()
     {
-        var hasGoneOn = CompleteCalls();
+        var hasCompletedCalls = CompleteCalls();
         if (Context.Calls.AreTooMany)
         {
-            return hasGoneOn;
+            return hasCompletedCalls;
         }
 
         var next = FindNext();
         next?.Process();
-        var hasEmitted = _flushesAtOnce && EmitHeldUpdates();
+        var hasEmitted = false;
+        if (_flushesAtOnce)
+        {
+            hasEmitted = EmitHeldUpdates();
+        }
+
         KeepChanges();
-        return hasGoneOn || hasEmitted || next is not null;
+        return hasCompletedCalls || hasEmitted || next is not null;
     }
 
     /// <returns>The queue with the earliest waiting record; null if none waits.</returns>
@@ -207,20 +189,25 @@ internal sealed class StreamTask
     public bool Punctuate()
     {
         FollowWatermarks();
-        var hasCalled = RetryCalls() | Context.Punctuations.CallDue(Context.StreamTimeMs);
+        var hasRetried = RetryCalls();
+        var hasPunctuated = Context.Punctuations.CallDue(Context.StreamTimeMs);
         KeepChanges();
-        return hasCalled;
+        return hasRetried || hasPunctuated;
     }
 
     /// <summary>Takes back what a failed <see cref="Process"/> or <see cref="Punctuate"/> has logged. The task may then only be committed.</summary>
-    /// <remarks>Its times stay: the record comes next, and advances them again. Windows count as emitted only when all that closed were.</remarks>
+    /// <remarks>
+    /// The task's times are not rolled back: the failed record is processed next, and would advance them again. Closed
+    /// windows count as emitted only after all of them were emitted.
+    /// </remarks>
     public void Undo() => _changelogs.ForEach(changelog => changelog.Undo());
 
-    /// <summary>Puts the record in hand away, and begins the service calls whose retry is due.</summary>
+    /// <summary>Clears the current record, and begins the service calls whose retry is due.</summary>
     /// <returns>Whether there were any.</returns>
     public bool RetryCalls()
     {
-        (Context.CurrentRecord, Context.Source) = (null, null);
+        Context.CurrentRecord = null;
+        Context.Source = null;
         return Context.CallRetries.CallDue(Context.StreamTimeMs);
     }
 
@@ -230,7 +217,7 @@ internal sealed class StreamTask
     {
         // Repeat, because a forwarded update may be held back again by a downstream table.
         var hasEmitted = false;
-        while (_nodes.Count(node => node.Flush()) > 0)
+        while (FlushNodes())
         {
             hasEmitted = true;
         }
@@ -244,9 +231,9 @@ internal sealed class StreamTask
     /// <param name="keep">Called before the stores are closed, unless they have changes that were not written before this call.</param>
     public void Close(Action? keep = null)
     {
-        var written = _changelogs.Sum(changelog => changelog.Written);
+        var writtenBeforeClose = _changelogs.Sum(changelog => changelog.Written);
         _nodes.ForEach(node => node.Close());
-        if (!HasChanges && written == _changelogs.Sum(changelog => changelog.Written))
+        if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.Written))
         {
             keep?.Invoke();
         }
@@ -263,34 +250,84 @@ internal sealed class StreamTask
         }
     }
 
+    private void CreateStore(StoreDefinition definition, TaskContext context, bool defersAll)
+    {
+        Changelog? changelog = null;
+        if (definition.IsLogged)
+        {
+            var topic = _names.ChangelogOf(definition.Name);
+            changelog = new Changelog(
+                context.Output, topic, context.Id.Partition, context.MaxWaitingBytes, defersAll, context.CanUndo);
+            _changelogs.Add(changelog);
+        }
+
+        try
+        {
+            var store = definition.Create(context, changelog);
+            _stores.Add(definition.Name, store);
+            context.Add(definition.Name, store);
+        }
+        catch
+        {
+            // The constructor fails, so its caller cannot close the stores that are open already.
+            CloseStores();
+            throw;
+        }
+    }
+
+    private CommittedOffset GetOffsetToCommit(PartitionQueue queue)
+    {
+        if (Context.Calls.FirstHeld(queue.Partition) is { } pendingOffset)
+        {
+            var partitionTimeMs = Math.Min(queue.DoneTimeMs, Context.Calls.FirstHeldMs);
+            return new CommittedOffset(pendingOffset, TaskTimes.Write(Context, partitionTimeMs));
+        }
+
+        return new CommittedOffset(queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch);
+    }
+
+    /// <returns>Whether any step has forwarded an update.</returns>
+    private bool FlushNodes()
+    {
+        var hasForwarded = false;
+        foreach (var node in _nodes)
+        {
+            hasForwarded |= node.Flush();
+        }
+
+        return hasForwarded;
+    }
+
     /// <summary>
     /// Each step closes windows by the new watermark, but judges lateness by the old one. So the results that one step releases
     /// are not late in the next.
     /// </summary>
     private void FollowWatermarks()
     {
-        PartitionQueue? timed = null;
+        PartitionQueue? timedQueue = null;
         var nextMs = long.MaxValue;
         foreach (var queue in _inOrder)
         {
             if (queue.Watermark is { } watermark)
             {
                 watermark.Follow(DoneOffsetOf(queue));
-                timed = queue;
+                timedQueue = queue;
                 nextMs = Math.Min(nextMs, watermark.NextMs);
             }
         }
 
-        if (timed is not null && nextMs > _limitMs)
+        if (timedQueue is not null && nextMs > _limitMs)
         {
             _limitMs = nextMs;
             // Use a placeholder as the current record, so that a failing result can be skipped as if a record had closed its window. Its dead
             // letter has no key or value.
-            var partition = timed.Partition;
-            var offset = timed.DoneOffset ?? 0;
+            var partition = timedQueue.Partition;
+            var offset = timedQueue.DoneOffset ?? 0;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(_limitMs);
-            var none = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
-            (Context.CurrentRecord, Context.Source, Context.RecordTimeMs) = (none, null, _limitMs);
+            var placeholder = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
+            Context.CurrentRecord = placeholder;
+            Context.Source = null;
+            Context.RecordTimeMs = _limitMs;
             _nodes.ForEach(node => node.CloseDue(_limitMs));
         }
 
@@ -307,9 +344,12 @@ internal sealed class StreamTask
         var waiting = new Stack<NodeDefinition>(steps);
         while (waiting.TryPop(out var step))
         {
-            foreach (var child in step.Children.Where(found.Add))
+            foreach (var child in step.Children)
             {
-                waiting.Push(child);
+                if (found.Add(child))
+                {
+                    waiting.Push(child);
+                }
             }
         }
 

@@ -124,7 +124,7 @@ internal sealed class TaskContext(
     /// <summary>Sets <see cref="CurrentRecord"/> without a copy, which only failures and calls of services need.</summary>
     public void Take(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowed = record;
 
-    /// <summary>Gives the record in hand bytes of its own.</summary>
+    /// <summary>Copies the current record out of the consumer's shared buffer.</summary>
     public void CopyBorrowed()
     {
         if (_borrowed is not null)

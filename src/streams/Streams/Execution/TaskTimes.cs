@@ -8,9 +8,15 @@ namespace Milena.Streams;
 /// late records stay late.
 /// </summary>
 /// <remarks>
-/// The string is <c>time=1700000000000 partition=1699999998000 step:time=1699999995000 store:closed=1699999990000 0.3:sent=1699999997000</c>. Omitted
-/// values equal the task's stream time. Other content, such as metadata of another library, is ignored. A watermark is written like a step that has
-/// its topic's name. <c>0.3:sent</c> is the time of writer 3 of <see cref="TimedTopic"/> 0, and is written only if it is ahead of the watermark.
+/// The metadata is a list of <c>name=milliseconds</c> entries, separated by spaces:
+/// <code>
+/// time               the task's stream time
+/// partition          the time of the offset's partition
+/// STEP:time          the time of a step; a watermark is written like a step that has its topic's name
+/// STORE:closed       the time up to which the store's closed windows were emitted
+/// TOPIC.WRITER:sent  the time of one writer of a timed topic, both by number; only if it is ahead of the watermark
+/// </code>
+/// Omitted values equal the task's stream time. Other content, such as metadata of another library, is ignored.
 /// </remarks>
 internal static class TaskTimes
 {
@@ -32,14 +38,15 @@ internal static class TaskTimes
             text.Append(' ').Append(Part(PartitionTime, partitionTimeMs));
         }
 
-        var others = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value))
-            .Concat(context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value)));
-        var writers =
-            context.Watermarks.All.SelectMany(watermark =>
-                watermark.Ahead.Select(writer => Part($"{watermark.Topic.Number}.{writer.Key}{Sent}", writer.Value)));
-        foreach (var part in others.Concat(writers).Where(part => text.Length + 1 + part.Length <= MaxLength))
+        var steps = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value));
+        var stores = context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value));
+        var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
+        foreach (var entry in steps.Concat(stores).Concat(writers))
         {
-            text.Append(' ').Append(part);
+            if (text.Length + 1 + entry.Length <= MaxLength)
+            {
+                text.Append(' ').Append(entry);
+            }
         }
 
         return text.ToString();
@@ -72,11 +79,9 @@ internal static class TaskTimes
                 var store = name[..^Closed.Length];
                 context.EmittedUntilMs[store] = Math.Max(context.EmittedUntilMs.GetValueOrDefault(store, long.MinValue), time);
             }
-            else if (name.EndsWith(Sent, StringComparison.Ordinal) && name[..^Sent.Length].Split('.') is [var topic, var number]
-                && int.TryParse(number, CultureInfo.InvariantCulture, out var writer))
+            else if (name.EndsWith(Sent, StringComparison.Ordinal))
             {
-                context.Watermarks.All.FirstOrDefault(watermark =>
-                    watermark.Topic.Number.ToString(CultureInfo.InvariantCulture) == topic)?.Observe(writer, time);
+                RestoreWriterTime(name[..^Sent.Length], time, context.Watermarks);
             }
         }
 
@@ -91,17 +96,34 @@ internal static class TaskTimes
     {
         var times = Parts(text).DistinctBy(part => part.Name).ToDictionary();
         var latestMs = times.GetValueOrDefault(StreamTime, -1);
-        return (times.GetValueOrDefault(topic is null ? PartitionTime : Uri.EscapeDataString(topic) + OfStep, latestMs), latestMs);
+        var name = topic is null ? PartitionTime : Uri.EscapeDataString(topic) + OfStep;
+        return (times.GetValueOrDefault(name, latestMs), latestMs);
+    }
+
+    private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
+        watermark.Ahead.Select(writer => Part($"{watermark.Topic.Number}.{writer.Key}{Sent}", writer.Value));
+
+    private static void RestoreWriterTime(string topicAndWriter, long timeMs, Watermarks watermarks)
+    {
+        if (topicAndWriter.Split('.') is not [var topicNumber, var writerNumber]
+            || !int.TryParse(writerNumber, CultureInfo.InvariantCulture, out var writer))
+        {
+            return;
+        }
+
+        var watermark = watermarks.All.FirstOrDefault(
+            candidate => candidate.Topic.Number.ToString(CultureInfo.InvariantCulture) == topicNumber);
+        watermark?.Observe(writer, timeMs);
     }
 
     private static IEnumerable<(string Name, long TimeMs)> Parts(string text)
     {
         foreach (var part in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
-            var at = part.IndexOf('=', StringComparison.Ordinal);
-            if (at >= 0 && long.TryParse(part.AsSpan(at + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time))
+            var separator = part.IndexOf('=', StringComparison.Ordinal);
+            if (separator >= 0 && long.TryParse(part.AsSpan(separator + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time))
             {
-                yield return (part[..at], time);
+                yield return (part[..separator], time);
             }
         }
     }

@@ -61,7 +61,11 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     public IEnumerable<KeyValuePair<int, long>> Ahead => _sentMs.Where(writer => writer.Value > TimeMs);
 
     /// <summary>Restores the committed watermark.</summary>
-    public void Restore(long timeMs) => TimeMs = NextMs = timeMs;
+    public void Restore(long timeMs)
+    {
+        NextMs = timeMs;
+        TimeMs = timeMs;
+    }
 
     /// <summary>Notes the time of a writer's record that the task is about to process.</summary>
     /// <returns>The latest time of its writer.</returns>
@@ -98,13 +102,22 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         {
             // Search from the end: an older report may have a higher end offset, if it included a transaction marker that was not
             // yet recognized as one.
-            if (_reports.FindLastIndex(report => report.EndOffset <= doneOffset) is >= 0 and var last)
+            var index = _reports.FindLastIndex(report => report.EndOffset <= doneOffset);
+            if (index < 0)
             {
-                _reportedMs = [.. _reports[last].TimesMs.Select((timeMs, writer) =>
-                    Math.Max(timeMs, writer < _reportedMs.Length ? _reportedMs[writer] : -1))];
-                _reports.RemoveRange(0, last + 1);
-                Advance();
+                return;
             }
+
+            var timesMs = _reports[index].TimesMs.ToArray();
+            for (var writer = 0; writer < timesMs.Length; writer++)
+            {
+                var previousMs = writer < _reportedMs.Length ? _reportedMs[writer] : -1;
+                timesMs[writer] = Math.Max(timesMs[writer], previousMs);
+            }
+
+            _reportedMs = timesMs;
+            _reports.RemoveRange(0, index + 1);
+            Advance();
         }
     }
 
@@ -120,7 +133,8 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         var slowestMs = _reportedMs.Length == 0 ? -1 : long.MaxValue;
         for (var writer = 0; writer < _reportedMs.Length && slowestMs > NextMs; writer++)
         {
-            slowestMs = Math.Min(slowestMs, Math.Max(_reportedMs[writer], _sentMs.GetValueOrDefault(writer, -1)));
+            var writerMs = Math.Max(_reportedMs[writer], _sentMs.GetValueOrDefault(writer, -1));
+            slowestMs = Math.Min(slowestMs, writerMs);
         }
 
         NextMs = Math.Max(NextMs, slowestMs);

@@ -14,7 +14,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     public IReadOnlyList<Watermark> All => _all;
 
     /// <summary>The lowest watermark: steps close no window beyond it. <see cref="long.MaxValue"/> if the task reads no timed topic.</summary>
-    public long LimitMs => Lowest(feeding: null);
+    public long LimitMs => Lowest(topicNumbers: null);
 
     /// <summary>The latest time of the writer of the current record; -1 where that is not known.</summary>
     public long WriterMs { get; set; } = -1;
@@ -35,12 +35,12 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     /// <returns>Null if the partition does not belong to a timed topic.</returns>
     public Watermark? Add(SourceDefinition source, TopicPartition partition)
     {
-        if (topics.FirstOrDefault(topic => source.Topics.Contains(topic.Name)) is not { } read)
+        if (topics.FirstOrDefault(topic => source.Topics.Contains(topic.Name)) is not { } timedTopic)
         {
             return null;
         }
 
-        _all = [.. _all.Where(other => other.Partition != partition), new Watermark(read, partition)];
+        _all = [.. _all.Where(other => other.Partition != partition), new Watermark(timedTopic, partition)];
         return _all[^1];
     }
 
@@ -55,13 +55,13 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
         }
     }
 
-    /// <param name="feeding">The numbers of the topics that count; null for all.</param>
-    public long Lowest(IReadOnlySet<int>? feeding)
+    /// <param name="topicNumbers">The numbers of the topics that count; null for all.</param>
+    public long Lowest(IReadOnlySet<int>? topicNumbers)
     {
         var lowestMs = long.MaxValue;
         foreach (var watermark in _all)
         {
-            if (feeding is null || feeding.Contains(watermark.Topic.Number))
+            if (topicNumbers is null || topicNumbers.Contains(watermark.Topic.Number))
             {
                 lowestMs = Math.Min(lowestMs, watermark.TimeMs);
             }

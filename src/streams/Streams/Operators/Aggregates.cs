@@ -11,7 +11,8 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(
     public override void Open(TaskContext context)
     {
         base.Open(context);
-        (_context, _store) = (context, context.Store<KeyValueStore<TKey, TResult>>(store));
+        _store = context.Store<KeyValueStore<TKey, TResult>>(store);
+        _context = context;
     }
 
     public override void Receive(in Record<TKey, TValue> record)
@@ -22,20 +23,20 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(
             return;
         }
 
-        var before = _store.Get(record.Key);
-        var old = before.Has ? before.Value : initial();
-        var timestamp = before.Has ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
-        var result = Maybe.Of(add(record.Key, record.Value, old));
-        var put = _store.Put(record.Key, result, timestamp);
-        if (put == PutResult.Refused)
+        var stored = _store.Get(record.Key);
+        var aggregate = stored.Has ? stored.Value : initial();
+        var timestamp = stored.Has ? Math.Max(record.TimestampMs, stored.TimestampMs) : record.TimestampMs;
+        var result = Maybe.Of(add(record.Key, record.Value, aggregate));
+        var putResult = _store.Put(record.Key, result, timestamp);
+        if (putResult == PutResult.Refused)
         {
             _context.Drop("it is older than the history of its table");
             return;
         }
 
-        Emit(record.With(
-            new Maybe<Change<TResult>>(new Change<TResult>(result, view.SendsOldValues ? Maybe.Of(old) : default, put == PutResult.Latest)),
-            timestamp));
+        var oldValue = view.SendsOldValues ? Maybe.Of(aggregate) : default;
+        var change = new Change<TResult>(result, oldValue, putResult == PutResult.Latest);
+        Emit(record.With(new Maybe<Change<TResult>>(change), timestamp));
     }
 }
 
@@ -49,7 +50,8 @@ internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, 
     public override void Open(TaskContext context)
     {
         base.Open(context);
-        (_context, _store) = (context, context.Store<KeyValueStore<TKey, TValue>>(store));
+        _store = context.Store<KeyValueStore<TKey, TValue>>(store);
+        _context = context;
     }
 
     public override void Receive(in Record<TKey, TValue> record)
@@ -60,18 +62,25 @@ internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, 
             return;
         }
 
-        var before = _store.Get(record.Key);
-        var result = before.Has ? Maybe.Of(combine(before.Value, record.Value)) : record.MaybeValue;
-        var timestamp = before.Has ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
-        var put = _store.Put(record.Key, result, timestamp);
-        if (put == PutResult.Refused)
+        var stored = _store.Get(record.Key);
+        var result = record.MaybeValue;
+        var timestamp = record.TimestampMs;
+        if (stored.Has)
+        {
+            result = Maybe.Of(combine(stored.Value, record.Value));
+            timestamp = Math.Max(timestamp, stored.TimestampMs);
+        }
+
+        var putResult = _store.Put(record.Key, result, timestamp);
+        if (putResult == PutResult.Refused)
         {
             _context.Drop("it is older than the history of its table");
             return;
         }
 
-        Emit(record.With(
-            new Maybe<Change<TValue>>(new Change<TValue>(result, view.SendsOldValues ? before.Maybe : default, put == PutResult.Latest)), timestamp));
+        var oldValue = view.SendsOldValues ? stored.Maybe : default;
+        var change = new Change<TValue>(result, oldValue, putResult == PutResult.Latest);
+        Emit(record.With(new Maybe<Change<TValue>>(change), timestamp));
     }
 }
 
@@ -91,8 +100,8 @@ internal sealed class TableAggregate<TKey, TValue, TResult>(
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
         var change = record.Value;
-        var before = _store.Get(record.Key);
-        var result = before.Maybe;
+        var stored = _store.Get(record.Key);
+        var result = stored.Maybe;
         if (change.Old.Has && result.Has)
         {
             result = Maybe.Of(remove(record.Key, change.Old.Value, result.Value));
@@ -103,8 +112,15 @@ internal sealed class TableAggregate<TKey, TValue, TResult>(
             result = Maybe.Of(add(record.Key, change.New.Value, result));
         }
 
-        var timestamp = before.Has && (change.Old.Has || change.New.Has) ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
+        var timestamp = record.TimestampMs;
+        var hasChanged = change.Old.Has || change.New.Has;
+        if (stored.Has && hasChanged)
+        {
+            timestamp = Math.Max(timestamp, stored.TimestampMs);
+        }
+
         _store.Put(record.Key, result, timestamp);
-        Emit(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, view.SendsOldValues ? before.Maybe : default)), timestamp));
+        var oldValue = view.SendsOldValues ? stored.Maybe : default;
+        Emit(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, oldValue)), timestamp));
     }
 }

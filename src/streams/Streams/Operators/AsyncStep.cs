@@ -100,19 +100,11 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         }
     }
 
-    private void End(Entry entry, Task<Record<TNewKey, TNewValue>> ended)
+    private void End(Entry entry, Task<Record<TNewKey, TNewValue>> attempt)
     {
-        if (!ended.IsCompletedSuccessfully && entry.Failures < options.Retries
-            && options.RetryIf?.Invoke(ended.Exception?.InnerException ?? new TaskCanceledException(ended)) != false)
+        if (ShouldRetry(entry, attempt))
         {
-            entry.Call.IsDone = false;
-            entry.Failures++;
-            IDisposable again = null!;
-            again = _context.CallRetries.Add(options.BackOffAfter(entry.Failures), PunctuationTime.Clock, _context.StreamTimeMs, _ =>
-            {
-                again.Dispose();
-                Begin(entry);
-            });
+            ScheduleRetry(entry);
             return;
         }
 
@@ -131,7 +123,37 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         }
 
         BeginReady();
-        Forward(ended.GetAwaiter().GetResult());
+        Forward(attempt.GetAwaiter().GetResult());
+    }
+
+    private bool ShouldRetry(Entry entry, Task attempt)
+    {
+        if (attempt.IsCompletedSuccessfully || entry.Failures >= options.Retries)
+        {
+            return false;
+        }
+
+        if (options.RetryIf is null)
+        {
+            return true;
+        }
+
+        var error = attempt.Exception?.InnerException ?? new TaskCanceledException(attempt);
+        return options.RetryIf(error);
+    }
+
+    private void ScheduleRetry(Entry entry)
+    {
+        entry.Call.IsDone = false;
+        entry.Failures++;
+        var backOff = options.BackOffAfter(entry.Failures);
+        IDisposable schedule = null!;
+        schedule = _context.CallRetries.Add(backOff, PunctuationTime.Clock, _context.StreamTimeMs, _ =>
+        {
+            // Schedules are periodic, and a retry must run only once.
+            schedule.Dispose();
+            Begin(entry);
+        });
     }
 
     private sealed class Entry(Record<TKey, TValue> record, byte[]? key, ServiceCalls.Call call)

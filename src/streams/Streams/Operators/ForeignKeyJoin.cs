@@ -55,24 +55,28 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         }
 
         _context.IsOnOldValue = true;
-        var before = change.Old.Has ? Maybe.Of(foreignKey(record.Key, change.Old.Value)) : default;
+        var oldForeignKey = change.Old.Has ? Maybe.Of(foreignKey(record.Key, change.Old.Value)) : default;
         _context.IsOnOldValue = false;
-        var now = change.New.Has ? Maybe.Of(foreignKey(record.Key, change.New.Value)) : default;
+        var newForeignKey = change.New.Has ? Maybe.Of(foreignKey(record.Key, change.New.Value)) : default;
         UInt128? hash = change.New.Has ? HashOf(change.New.Value) : null;
 
         // In a left join, an entry without a foreign key has a result too, so it asks for a response under a null key.
-        var unsubscribes = before.Has && !AreEqual(before, now);
-        var subscribes = now.Has || (isLeft && (change.New.Has || change.Old.Has));
+        var unsubscribes = oldForeignKey.Has && !AreEqual(oldForeignKey, newForeignKey);
+        var hasOrHadValue = change.New.Has || change.Old.Has;
+        var needsLeftResult = isLeft && hasOrHadValue;
+        var subscribes = newForeignKey.Has || needsLeftResult;
         if (unsubscribes)
         {
-            // The last message of a change is the one that is served.
-            Send(record, before, subscribes ? SubscriptionKind.Forget : SubscriptionKind.ForgetAndRespond, hash);
+            // Only the last message of a change gets a response.
+            var kind = subscribes ? SubscriptionKind.Forget : SubscriptionKind.ForgetAndRespond;
+            Send(record, oldForeignKey, kind, hash);
         }
 
         if (subscribes)
         {
             // An inner join needs a response without a value only to delete the result of the previous foreign key.
-            Send(record, now, isLeft || unsubscribes ? SubscriptionKind.Respond : SubscriptionKind.RespondIfFound, hash);
+            var kind = isLeft || unsubscribes ? SubscriptionKind.Respond : SubscriptionKind.RespondIfFound;
+            Send(record, newForeignKey, kind, hash);
         }
         else if (change.New.Has)
         {
@@ -80,10 +84,12 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         }
     }
 
-    private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash) =>
-        Forward(new Record<TOtherKey, ForeignKeySubscription<TKey>>(
-            key, new Maybe<ForeignKeySubscription<TKey>>(new ForeignKeySubscription<TKey>(hash, kind, record.Key, _context.Id.Partition)),
-            record.TimestampMs, record.Headers));
+    private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash)
+    {
+        var subscription = new ForeignKeySubscription<TKey>(hash, kind, record.Key, _context.Id.Partition);
+        var value = new Maybe<ForeignKeySubscription<TKey>>(subscription);
+        Forward(new Record<TOtherKey, ForeignKeySubscription<TKey>>(key, value, record.TimestampMs, record.Headers));
+    }
 
     private UInt128 HashOf(TValue value)
     {
@@ -91,22 +97,28 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         return Murmur3.Hash(bytes.Span);
     }
 
-    private bool AreEqual(in Maybe<TOtherKey> one, in Maybe<TOtherKey> other)
+    private bool AreEqual(in Maybe<TOtherKey> oldKey, in Maybe<TOtherKey> newKey)
     {
-        if (!other.Has)
+        if (!newKey.Has)
         {
             return false;
         }
 
-        using var first = _otherKeys.Write(one.Value);
-        using var second = _otherKeys.Write(other.Value);
+        using var first = _otherKeys.Write(oldKey.Value);
+        using var second = _otherKeys.Write(newKey.Value);
         return first.Span.SequenceEqual(second.Span);
     }
 }
 
-/// <summary>
-/// The subscriptions to each key of a table. The store's key is the foreign key's length (32 bits), the foreign key, and the subscriber's key.
-/// </summary>
+/// <summary>The subscriptions to each key of a table.</summary>
+/// <remarks>
+/// A key of the store:
+/// <code>
+/// int32  length of the foreign key, big-endian
+/// bytes  foreign key
+/// bytes  key of the subscriber
+/// </code>
+/// </remarks>
 internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey> keys, SerdeBytes<TOtherKey> otherKeys)
 {
     private KeyValueStore<byte[], ForeignKeySubscription<TKey>> _store = null!;
@@ -117,7 +129,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     {
         using var key = keys.Write(subscription.Key);
         var isForgotten = subscription.Kind is SubscriptionKind.Forget or SubscriptionKind.ForgetAndRespond;
-        _store.Put([.. PrefixOf(otherKey), .. key.Span], isForgotten ? default : new Maybe<ForeignKeySubscription<TKey>>(subscription), timestampMs);
+        var value = isForgotten ? default : new Maybe<ForeignKeySubscription<TKey>>(subscription);
+        _store.Put([.. PrefixOf(otherKey), .. key.Span], value, timestampMs);
     }
 
     public IEnumerable<ForeignKeySubscription<TKey>> Of(TOtherKey otherKey)
@@ -176,7 +189,7 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
     }
 }
 
-/// <summary>Serves an entry with the value that it refers to.</summary>
+/// <summary>Responds to a subscription with the value of its foreign key.</summary>
 internal sealed class ForeignKeyResponder<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> others)
     : Operator<TOtherKey, ForeignKeySubscription<TKey>, TKey, SubscriptionResponse<TOther>>
 {
@@ -186,13 +199,14 @@ internal sealed class ForeignKeyResponder<TKey, TOtherKey, TOther>(ValueGetter<T
     {
         var subscription = record.Value;
         var found = record.HasKey ? others.Get(record.Key) : default;
-        if (subscription.Kind == SubscriptionKind.Forget || (subscription.Kind == SubscriptionKind.RespondIfFound && !found.Has))
+        var isUnmatched = subscription.Kind == SubscriptionKind.RespondIfFound && !found.Has;
+        if (subscription.Kind == SubscriptionKind.Forget || isUnmatched)
         {
             return;
         }
 
-        var result = new SubscriptionResponse<TOther>(
-            subscription.Hash, subscription.Kind == SubscriptionKind.ForgetAndRespond ? default : found.Maybe, subscription.Partition);
+        var value = subscription.Kind == SubscriptionKind.ForgetAndRespond ? default : found.Maybe;
+        var result = new SubscriptionResponse<TOther>(subscription.Hash, value, subscription.Partition);
         var timestamp = found.Has ? Math.Max(record.TimestampMs, found.TimestampMs) : record.TimestampMs;
         Forward(new Record<TKey, SubscriptionResponse<TOther>>(
             Maybe.Of(subscription.Key), new Maybe<SubscriptionResponse<TOther>>(result), timestamp, record.Headers));
@@ -213,9 +227,15 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
 
     public override void Receive(in Record<TOtherKey, Change<TOther>> record)
     {
-        if (!record.HasKey || !record.Value.IsLatest)
+        if (!record.HasKey)
         {
-            _context.Drop(record.HasKey ? "a join of tables is of the latest values" : "a join needs keys");
+            _context.Drop("a join needs keys");
+            return;
+        }
+
+        if (!record.Value.IsLatest)
+        {
+            _context.Drop("a join of tables is of the latest values");
             return;
         }
 
@@ -232,10 +252,10 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
 /// Joins an entry with the response to its subscription. Drops the response if the entry has changed meanwhile, because the response
 /// for the new value counts.
 /// </summary>
-/// <param name="askAgain">Makes the entry subscribe again. False if no response will come.</param>
+/// <param name="tryResubscribe">Makes the entry subscribe again. False if no response will come.</param>
 internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
     ValueGetter<TKey, TValue> table, SerdeBytes<TValue> values, Func<TValue, TOther, TResult> join, bool isLeft,
-    Func<TaskContext, Record<TKey, TValue>, bool> askAgain)
+    Func<TaskContext, Record<TKey, TValue>, bool> tryResubscribe)
     : Operator<TKey, SubscriptionResponse<TOther>, TKey, TResult>
 {
     private TaskContext _context = null!;
@@ -252,19 +272,37 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
         if (record.Value.Hash != HashOf(entry.Maybe))
         {
             _context.Drop(DroppedRecords.Superseded);
-            // This response would have deleted the old result. The new value may get no response if it has no partner either, so it asks again.
-            // Without a foreign key it cannot ask, and has no result.
-            if (!isLeft && !record.Value.Value.Has
-                && !(entry.Has && askAgain(_context, new Record<TKey, TValue>(record.MaybeKey, entry.Maybe, record.TimestampMs, record.Headers))))
+            var deletesResult = !isLeft && !record.Value.Value.Has;
+            if (deletesResult)
             {
-                Forward(record.With(default(Maybe<TResult>)));
+                ResubscribeOrDeleteResult(record, entry.Maybe);
             }
 
             return;
         }
 
         var other = record.Value.Value;
-        Forward(record.With(entry.Has && (other.Has || isLeft) ? Maybe.Of(join(entry.Value, other.Value)) : default));
+        var canJoin = other.Has || isLeft;
+        var result = entry.Has && canJoin ? Maybe.Of(join(entry.Value, other.Value)) : default;
+        Forward(record.With(result));
+    }
+
+    /// <summary>
+    /// The dropped response would have deleted the old result. The new value may get no response if it has no partner
+    /// either, so it subscribes again. Without a foreign key it cannot subscribe, and has no result.
+    /// </summary>
+    private void ResubscribeOrDeleteResult(in Record<TKey, SubscriptionResponse<TOther>> response, Maybe<TValue> value)
+    {
+        if (value.Has)
+        {
+            var entry = new Record<TKey, TValue>(response.MaybeKey, value, response.TimestampMs, response.Headers);
+            if (tryResubscribe(_context, entry))
+            {
+                return;
+            }
+        }
+
+        Forward(response.With(default(Maybe<TResult>)));
     }
 
     private UInt128? HashOf(in Maybe<TValue> value)
