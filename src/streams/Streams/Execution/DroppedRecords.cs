@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Counts dropped records, such as those that are too late for their window or lack a key that a step needs.</summary>
-/// <param name="onDropped">As <see cref="StreamsOptions.OnDropped"/>.</param>
-internal sealed partial class DroppedRecords(ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? onDropped = null)
+/// <param name="tell">As <see cref="StreamsOptions.OnDropped"/>.</param>
+internal sealed partial class DroppedRecords(ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? tell = null)
 {
     public const string Unreadable = "it cannot be read";
 
@@ -32,12 +32,12 @@ internal sealed partial class DroppedRecords(ILogger logger, Action<string, (Top
     public void CountDrop(string reason, (TopicPartition Partition, long Offset)? source)
     {
         var dropCount = _counts.AddOrUpdate(reason, 1, static (_, count) => count + 1);
-        if (dropCount == 1 && onDropped is null)
+        if (dropCount == 1 && tell is null)
         {
             First(logger, source?.Partition, source?.Offset, reason);
         }
 
-        onDropped?.Invoke(reason, source);
+        tell?.Invoke(reason, source);
     }
 
     [LoggerMessage(

@@ -33,20 +33,25 @@ internal readonly record struct ForeignKeySubscription<TKey>(UInt128? Hash, Subs
 /// <param name="Partition">As in the <see cref="ForeignKeySubscription{TKey}"/>. It routes the response, and is not serialized.</param>
 internal readonly record struct SubscriptionResponse<TValue>(UInt128? Hash, Maybe<TValue> Value, int? Partition);
 
-/// <summary>The formats of Kafka Streams. They begin with a byte: the highest bit says that there is no hash, the others are the version.</summary>
+/// <summary>The parts that subscriptions and their responses share, in the formats of Kafka Streams.</summary>
+/// <remarks>In the first byte, the highest bit says that there is no hash, and the others are the version.</remarks>
 internal static class SubscriptionFormat
 {
     private const byte NoHash = 0x80;
+    private const int HashBytes = 16;
 
-    public static void WriteStart(IBufferWriter<byte> destination, byte version, UInt128? hash) =>
-        destination.Write([hash is null ? (byte)(version | NoHash) : version]);
+    public static void WriteStart(IBufferWriter<byte> destination, byte version, UInt128? hash)
+    {
+        var firstByte = hash is null ? (byte)(version | NoHash) : version;
+        destination.Write([firstByte]);
+    }
 
     public static void WriteHash(IBufferWriter<byte> destination, UInt128? hash)
     {
         if (hash is { } value)
         {
-            BinaryPrimitives.WriteUInt128BigEndian(destination.GetSpan(16), value);
-            destination.Advance(16);
+            BinaryPrimitives.WriteUInt128BigEndian(destination.GetSpan(HashBytes), value);
+            destination.Advance(HashBytes);
         }
     }
 
@@ -68,12 +73,22 @@ internal static class SubscriptionFormat
             return null;
         }
 
-        offset += 16;
-        return BinaryPrimitives.ReadUInt128BigEndian(bytes[(offset - 16)..]);
+        var hash = BinaryPrimitives.ReadUInt128BigEndian(bytes[offset..]);
+        offset += HashBytes;
+        return hash;
     }
 }
 
-/// <summary>After the first byte: the kind, the hash, the key, the partition as a 32-bit number.</summary>
+/// <summary>The format of a subscription.</summary>
+/// <remarks>
+/// <code>
+/// byte     version, and the flag for no hash
+/// byte     kind
+/// uint128  hash, big-endian; absent if the flag is set
+/// bytes    key
+/// int32    partition, big-endian; absent in version 0
+/// </code>
+/// </remarks>
 /// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
 internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) : ISerde<ForeignKeySubscription<TKey>>
 {
@@ -81,7 +96,8 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
 
     public void Write(ForeignKeySubscription<TKey> value, IBufferWriter<byte> destination)
     {
-        SubscriptionFormat.WriteStart(destination, value.Partition is null ? (byte)0 : (byte)1, value.Hash);
+        var version = value.Partition is null ? (byte)0 : (byte)1;
+        SubscriptionFormat.WriteStart(destination, version, value.Hash);
         destination.Write([(byte)value.Kind]);
         SubscriptionFormat.WriteHash(destination, value.Hash);
         _keys.WriteTo(value.Key, destination);
@@ -97,13 +113,21 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
         var hasPartition = SubscriptionFormat.VersionOf(bytes, latest: 1) > 0;
         var offset = 2;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
-        var key = bytes[offset..^(hasPartition ? sizeof(int) : 0)];
-        return new ForeignKeySubscription<TKey>(
-            hash, (SubscriptionKind)bytes[1], _keys.Read(key), hasPartition ? BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) : null);
+        var keyEnd = hasPartition ? bytes.Length - sizeof(int) : bytes.Length;
+        var key = _keys.Read(bytes[offset..keyEnd]);
+        int? partition = hasPartition ? BinaryPrimitives.ReadInt32BigEndian(bytes[keyEnd..]) : null;
+        return new ForeignKeySubscription<TKey>(hash, (SubscriptionKind)bytes[1], key, partition);
     }
 }
 
-/// <summary>After the first byte come the hash and the value. An empty value cannot be distinguished from a missing one.</summary>
+/// <summary>The format of a response to a subscription.</summary>
+/// <remarks>
+/// <code>
+/// byte     version, and the flag for no hash
+/// uint128  hash, big-endian; absent if the flag is set
+/// bytes    value; an empty value cannot be distinguished from a missing one
+/// </code>
+/// </remarks>
 /// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
 internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, string topic) : ISerde<SubscriptionResponse<TValue>>
 {
@@ -124,6 +148,7 @@ internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, s
         _ = SubscriptionFormat.VersionOf(bytes, latest: 0);
         var offset = 1;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
-        return new SubscriptionResponse<TValue>(hash, offset == bytes.Length ? default : new Maybe<TValue>(_values.Read(bytes[offset..])), null);
+        var value = offset == bytes.Length ? default : new Maybe<TValue>(_values.Read(bytes[offset..]));
+        return new SubscriptionResponse<TValue>(hash, value, Partition: null);
     }
 }

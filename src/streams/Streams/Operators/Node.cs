@@ -49,13 +49,16 @@ internal abstract class Operator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Receive
     /// <summary>In the order in which they were added.</summary>
     protected ReadOnlySpan<Receiver<TKeyOut, TValueOut>> Children => _children;
 
-    public sealed override void Attach(Node child) => _children =
-    [
-        .. _children,
-        child as Receiver<TKeyOut, TValueOut>
-            ?? throw new StreamsException(
-                $"{child.Name} does not take what {Name} gives: keys of {typeof(TKeyOut).Name} and values of {typeof(TValueOut).Name}."),
-    ];
+    public sealed override void Attach(Node child)
+    {
+        if (child is not Receiver<TKeyOut, TValueOut> receiver)
+        {
+            throw new StreamsException(
+                $"{child.Name} does not take what {Name} gives: keys of {typeof(TKeyOut).Name} and values of {typeof(TValueOut).Name}.");
+        }
+
+        _children = [.. _children, receiver];
+    }
 
     protected void Forward(in Record<TKeyOut, TValueOut> record)
     {

@@ -28,7 +28,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
 
     public override void Open(TaskContext context)
     {
-        (_context, _store) = (context, context.Store<SessionStore<TKey, TResult>>(aggregation.Store));
+        _store = context.Store<SessionStore<TKey, TResult>>(aggregation.Store);
+        _context = context;
         _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
         _expiredBeforeMs = _store.ExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
@@ -43,19 +44,20 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        CloseDue(_context.Watermarks.LimitMs, record.Headers);
-        Add(record, Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs);
+        CloseDueSessions(_context.Watermarks.LimitMs, record.Headers);
+        var closedUntilMs = Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs;
+        Add(record, closedUntilMs);
     }
 
-    public override void CloseDue(long limitMs) => CloseDue(limitMs, []);
+    public override void CloseDue(long limitMs) => CloseDueSessions(limitMs, []);
 
-    private void CloseDue(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void CloseDueSessions(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var closedUntil = Math.Min(_latestMs, limitMs) - _closesAfterMs;
+        var closedUntilMs = Math.Min(_latestMs, limitMs) - _closesAfterMs;
         // Emit before the store's limit is raised, because the store then removes expired sessions.
-        if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntil > _emittedUntilMs)
+        if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntilMs > _emittedUntilMs)
         {
-            foreach (var (key, value) in _store.FetchAll(_emittedUntilMs, closedUntil - 1))
+            foreach (var (key, value) in _store.FetchAll(_emittedUntilMs, closedUntilMs - 1))
             {
                 try
                 {
@@ -67,7 +69,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
                 }
             }
 
-            _context.EmittedUntilMs[aggregation.Store] = _emittedUntilMs = closedUntil;
+            _emittedUntilMs = closedUntilMs;
+            _context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
         }
 
         _store.Limit(limitMs);
@@ -81,9 +84,12 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         var fromMs = Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks));
         var toMs = Milliseconds.Add(timeMs, _gapMs);
         var neighbours = _store.Find(key, fromMs, toMs);
-        var session = neighbours.Aggregate(
-            new Window(timeMs, timeMs),
-            static (span, other) => new Window(Math.Min(span.StartMs, other.Window.StartMs), Math.Max(span.EndMs, other.Window.EndMs)));
+        var session = new Window(timeMs, timeMs);
+        foreach (var (window, _) in neighbours)
+        {
+            session = new Window(Math.Min(session.StartMs, window.StartMs), Math.Max(session.EndMs, window.EndMs));
+        }
+
         if (session.EndMs < Math.Max(closedUntilMs, _expiredBeforeMs))
         {
             _context.Drop("its window is closed");
@@ -105,10 +111,13 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         // A session of one instant can only replace itself, and is overwritten without a deletion.
-        foreach (var (window, value) in session.StartMs == session.EndMs ? [] : neighbours)
+        if (session.StartMs != session.EndMs)
         {
-            _store.Put(key, window, default, timeMs);
-            Update(record, window, default, new Maybe<TResult>(value));
+            foreach (var (window, value) in neighbours)
+            {
+                _store.Put(key, window, default, timeMs);
+                Update(record, window, default, new Maybe<TResult>(value));
+            }
         }
 
         _store.Put(key, session, result, timeMs);
@@ -119,14 +128,17 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, aggregation.View.SendsOldValues ? old : default);
+            var oldValue = aggregation.View.SendsOldValues ? old : default;
+            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
         }
     }
 
     private void Forward(
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
-            new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, headers));
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old)
+    {
+        var change = new Maybe<Change<TResult>>(new Change<TResult>(value, old));
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), change, key.Window.EndMs, headers));
+    }
 }
 
 /// <summary>A table whose keys have sessions.</summary>
@@ -134,7 +146,11 @@ internal sealed class SessionView<TKey, TValue>(string store) : TableView<Window
 {
     public override IEnumerable<string> Stores => [store];
 
-    public override bool EnableOldValues(bool evenIfStored) => SendsOldValues = true;
+    public override bool EnableOldValues(bool evenIfStored)
+    {
+        SendsOldValues = true;
+        return true;
+    }
 
     public override ValueGetter<Windowed<TKey>, TValue> CreateGetter() => new Getter(store);
 

@@ -18,16 +18,30 @@ internal sealed class SinkNode<TKey, TValue>(
     /// <summary>Null unless it writes to a <see cref="TimedTopic"/>.</summary>
     private OriginHeaders? _origin;
 
-    public override void Open(TaskContext context) =>
-        (_output, _origin) = (context.Output, context.Watermarks.WrittenBy(Name) is { } timed ? new OriginHeaders(timed, context) : null);
+    public override void Open(TaskContext context)
+    {
+        _output = context.Output;
+        var timedTopic = context.Watermarks.WrittenBy(Name);
+        _origin = timedTopic is null ? null : new OriginHeaders(timedTopic, context);
+    }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
         var topic = topicOf(record);
-        var partition = _windowed is not null && record.HasKey
-            ? PartitionOf(topic, record.Key)
-            : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
-        _output.Send(topic, partition, _origin is null ? record : record.WithHeaders(_origin.AddTo(record.Headers)), keys, values);
+        var partition = ChoosePartition(topic, record);
+        var outgoing = _origin is null ? record : record.WithHeaders(_origin.AddTo(record.Headers));
+        _output.Send(topic, partition, outgoing, keys, values);
+    }
+
+    /// <returns>Null to leave the choice to the producer.</returns>
+    private int? ChoosePartition(string topic, in Record<TKey, TValue> record)
+    {
+        if (_windowed is not null && record.HasKey)
+        {
+            return PartitionOf(topic, record.Key);
+        }
+
+        return partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
     }
 
     /// <summary>All windows of a key lie in one partition, so that the next application finds them together.</summary>

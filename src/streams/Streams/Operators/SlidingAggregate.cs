@@ -30,13 +30,13 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
 
     protected override bool Takes(in Record<TKey, TValue> record)
     {
-        var takes = record.HasKey && record.HasValue;
-        if (!takes)
+        var isValid = record.HasKey && record.HasValue;
+        if (!isValid)
         {
             Context.Drop("sliding windows need keys and values");
         }
 
-        return takes;
+        return isValid;
     }
 
     protected override void Add(in Record<TKey, TValue> record)
@@ -73,9 +73,9 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
 
     private static int CompareNearEpoch(Step left, Step right)
     {
-        return RankOf(left).CompareTo(RankOf(right));
+        return GetSortKey(left).CompareTo(GetSortKey(right));
 
-        static (bool, bool, long) RankOf(Step step) => (step.StartMs == 0, step.Kind == StepKind.Gap, step.StartMs);
+        static (bool, bool, long) GetSortKey(Step step) => (step.StartMs == 0, step.Kind == StepKind.Gap, step.StartMs);
     }
 
     /// <summary>The aggregate of the window with this start, from the last stored window that starts no later.</summary>
@@ -89,11 +89,16 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         _steps.Clear();
         // A window that starts more than its size before the entry shares no record with the windows from there on.
         var stored = Store.Fetch(key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.FirstFor(Context.Watermarks)), exitMs);
-        Stamped<TResult> atEntry = default, atExit = default;
+        Stamped<TResult> atEntry = default;
+        Stamped<TResult> atExit = default;
         for (var i = 0; i < stored.Count; i++)
         {
             var (startMs, aggregate) = stored[i];
-            atEntry = startMs <= entryMs ? aggregate : atEntry;
+            if (startMs <= entryMs)
+            {
+                atEntry = aggregate;
+            }
+
             atExit = aggregate;
             if (startMs >= entryMs && startMs < exitMs)
             {
@@ -105,16 +110,16 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         var gapMs = atEntry.TimestampMs + 1;
         if (atEntry.Has && gapMs >= entryMs && gapMs < exitMs)
         {
-            Cut(StepKind.Gap, gapMs, default);
+            AddStepUnlessStored(StepKind.Gap, gapMs, default);
         }
 
-        Cut(StepKind.Entry, entryMs, AggregateAt(entryMs, atEntry));
+        AddStepUnlessStored(StepKind.Entry, entryMs, AggregateAt(entryMs, atEntry));
         if (AggregateAt(exitMs, atExit).Has)
         {
-            Cut(StepKind.Exit, exitMs, atExit);
+            AddStepUnlessStored(StepKind.Exit, exitMs, atExit);
         }
 
-        void Cut(StepKind kind, long startMs, in Stamped<TResult> aggregate)
+        void AddStepUnlessStored(StepKind kind, long startMs, in Stamped<TResult> aggregate)
         {
             for (var i = 0; i < stored.Count; i++)
             {

@@ -26,20 +26,20 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
 }
 
 /// <summary>One side of a join of two streams: looks for each record's partners among those that the other side has kept.</summary>
-/// <param name="others">The store of the other side.</param>
-/// <param name="unmatched">The store of records that wait for a partner; null if none wait.</param>
+/// <param name="otherStoreName">The store of the other side.</param>
+/// <param name="unmatchedStoreName">The store of records that wait for a partner; null if none wait.</param>
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
 /// <param name="standsAlone">Whether this side's records are also emitted if they have no partner.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
-    string others, string? unmatched, JoinWindows windows, bool isThis, bool standsAlone, ISerde<TValue> values, ISerde<TOther> otherValues,
+    string otherStoreName, string? unmatchedStoreName, JoinWindows windows, bool isThis, bool standsAlone, ISerde<TValue> values, ISerde<TOther> otherValues,
     Func<TKey, TValue, TOther, TResult> join)
     : Operator<TKey, TValue, TKey, TResult>
 {
     private readonly long _beforeMs = isThis ? windows.BeforeMs : windows.AfterMs;
     private readonly long _afterMs = isThis ? windows.AfterMs : windows.BeforeMs;
-    private readonly SerdeBytes<TValue> _values = new(values, unmatched ?? "", isKey: false);
-    private readonly SerdeBytes<TOther> _otherValues = new(otherValues, unmatched ?? "", isKey: false);
+    private readonly SerdeBytes<TValue> _values = new(values, unmatchedStoreName ?? "", isKey: false);
+    private readonly SerdeBytes<TOther> _otherValues = new(otherValues, unmatchedStoreName ?? "", isKey: false);
     private JoinWindowStore<TKey, TOther> _others = null!;
     private UnmatchedStore<TKey>? _unmatched;
     private TaskContext _context = null!;
@@ -58,18 +58,24 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     public override void Open(TaskContext context)
     {
         _context = context;
-        _others = context.Store<JoinWindowStore<TKey, TOther>>(others);
-        if (unmatched is not null)
+        _others = context.Store<JoinWindowStore<TKey, TOther>>(otherStoreName);
+        if (unmatchedStoreName is not null)
         {
-            var store = _unmatched = context.Store<UnmatchedStore<TKey>>(unmatched);
-            store.LatestMs = context.StepTimes.Restore(unmatched, () => store.LatestMs);
+            var store = context.Store<UnmatchedStore<TKey>>(unmatchedStoreName);
+            _unmatched = store;
+            store.LatestMs = context.StepTimes.Restore(unmatchedStoreName, () => store.LatestMs);
         }
     }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
-        _unmatched?.LatestMs = Math.Max(_unmatched.LatestMs, record.TimestampMs);
-        switch (Match(record))
+        if (_unmatched is not null)
+        {
+            _unmatched.LatestMs = Math.Max(_unmatched.LatestMs, record.TimestampMs);
+        }
+
+        var outcome = Match(record);
+        switch (outcome)
         {
             case Outcome.Invalid:
                 _context.Drop(DroppedRecords.NoKeyOrValue);
@@ -105,7 +111,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
 
         var timeMs = record.TimestampMs;
-        if (timeMs == _unmatched?.LatestMs)
+        if (_unmatched is not null && timeMs == _unmatched.LatestMs)
         {
             ForwardClosed(NowMs, timeMs, record.Headers);
         }
@@ -113,8 +119,10 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         var firstMs = Math.Max(0, timeMs - _beforeMs);
         var lastMs = Math.Max(0, timeMs + _afterMs);
         // A late record does not wait: the other side's store may already have removed its possible partners.
-        var outcome = _unmatched is not null && lastMs >= NowMs ? Outcome.NoPartnerYet : Outcome.NoPartner;
-        foreach (var (partnerMs, partner) in _others.Fetch(record.Key, Math.Max(firstMs, _others.FirstFor(_context.Watermarks)), lastMs))
+        var canWait = _unmatched is not null && lastMs >= NowMs;
+        var outcome = canWait ? Outcome.NoPartnerYet : Outcome.NoPartner;
+        var fromMs = Math.Max(firstMs, _others.FirstFor(_context.Watermarks));
+        foreach (var (partnerMs, partner) in _others.Fetch(record.Key, fromMs, lastMs))
         {
             outcome = Outcome.Paired;
             _unmatched?.Remove(record.Key, partnerMs, !isThis, timeMs);
@@ -138,9 +146,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             {
                 try
                 {
-                    var result = closed.IsThis == isThis
-                        ? join(closed.Key, _values.Read(value), default!)
-                        : join(closed.Key, default!, _otherValues.Read(value));
+                    var result = JoinWithoutPartner(closed.Key, value, isOfThisSide: closed.IsThis == isThis);
                     Forward(new Record<TKey, TResult>(new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, headers));
                 }
                 catch (Exception e) when (e is not StreamsException)
@@ -152,5 +158,15 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             // Remove the records only after they were forwarded, so that a task that fails earlier finds them again.
             _unmatched.Remove(closed.Entry, timestampMs);
         }
+    }
+
+    private TResult JoinWithoutPartner(TKey key, ReadOnlySpan<byte> value, bool isOfThisSide)
+    {
+        if (isOfThisSide)
+        {
+            return join(key, _values.Read(value), default!);
+        }
+
+        return join(key, default!, _otherValues.Read(value));
     }
 }

@@ -24,21 +24,33 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
     {
         var key = record.HasValue ? keyOf(record) : default;
         // A record without a key has no partner. Only a left join emits it.
-        if (!record.HasValue || (!key.Has && (!isLeft || record.HasKey)))
+        var isKeylessInLeftJoin = isLeft && !record.HasKey;
+        var canJoin = key.Has || isKeylessInLeftJoin;
+        if (!record.HasValue || !canJoin)
         {
             _context.Drop(DroppedRecords.NoKeyOrValue);
             return;
         }
 
-        if (_buffer is null || !record.HasKey || !_buffer.Add(record, _context.Source, graceMs))
+        if (_buffer is not null && record.HasKey)
         {
-            Join(record, key);
-            return;
+            var isBuffered = _buffer.Add(record, _context.Source, graceMs);
+            if (isBuffered)
+            {
+                JoinDueRecords(_buffer);
+                return;
+            }
         }
 
-        var source = _context.Source;
-        var timestamp = _context.RecordTimeMs;
-        foreach (var due in _buffer.FindUntil(_buffer.LatestMs - graceMs))
+        Join(record, key);
+    }
+
+    /// <summary>Joins the buffered records whose grace period is over.</summary>
+    private void JoinDueRecords(RecordBuffer<TKey, TValue> waiting)
+    {
+        var currentSource = _context.Source;
+        var currentTimeMs = _context.RecordTimeMs;
+        foreach (var due in waiting.FindUntil(waiting.LatestMs - graceMs))
         {
             _context.Source = due.Source;
             _context.RecordTimeMs = due.Record.TimestampMs;
@@ -51,11 +63,11 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
                 _context.Skip(e);
             }
 
-            _buffer.Remove(due.Entry, timestamp);
+            waiting.Remove(due.Entry, currentTimeMs);
         }
 
-        _context.Source = source;
-        _context.RecordTimeMs = timestamp;
+        _context.Source = currentSource;
+        _context.RecordTimeMs = currentTimeMs;
     }
 
     private void Join(in Record<TKey, TValue> record, in Maybe<TTableKey> key)

@@ -16,14 +16,16 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
 
     public override void Open(TaskContext context)
     {
-        (_context, _buffer) = (context, context.Store<SuppressBuffer<TKey, TValue>>(store));
+        _buffer = context.Store<SuppressBuffer<TKey, TValue>>(store);
+        _context = context;
         _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
     }
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        _buffer.Put(suppressed.UntilClose ? ((IWindowed)record.Key!).Window.EndMs : record.TimestampMs, record);
+        var waitsFromMs = suppressed.UntilClose ? ((IWindowed)record.Key!).Window.EndMs : record.TimestampMs;
+        _buffer.Put(waitsFromMs, record);
         CloseDue(_context.Watermarks.LimitMs);
     }
 
@@ -58,8 +60,8 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
         // Emit no deletion for a window that was deleted before it closed, because it was never emitted.
         if (record.Value.New.Has || !suppressed.UntilClose)
         {
-            var sourceInHand = _context.Source;
-            var timeInHand = _context.RecordTimeMs;
+            var currentSource = _context.Source;
+            var currentTimeMs = _context.RecordTimeMs;
             _context.Source = source;
             _context.RecordTimeMs = record.TimestampMs;
             try
@@ -71,8 +73,8 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
                 _context.Skip(e);
             }
 
-            _context.Source = sourceInHand;
-            _context.RecordTimeMs = timeInHand;
+            _context.Source = currentSource;
+            _context.RecordTimeMs = currentTimeMs;
         }
 
         _buffer.RemoveFirst();
@@ -84,7 +86,11 @@ internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> sourc
 {
     public override IEnumerable<string> Stores => source.Stores.Prepend(store);
 
-    public override bool EnableOldValues(bool evenIfStored) => SendsOldValues = source.EnableOldValues(evenIfStored);
+    public override bool EnableOldValues(bool evenIfStored)
+    {
+        SendsOldValues = source.EnableOldValues(evenIfStored);
+        return SendsOldValues;
+    }
 
     public override ValueGetter<TKey, TValue> CreateGetter() => new Getter(source.CreateGetter(), store);
 
@@ -98,7 +104,15 @@ internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> sourc
             _buffer = context.Store<SuppressBuffer<TKey, TValue>>(store);
         }
 
-        // The buffer does not store the timestamp of the prior value.
-        public override Stamped<TValue> Get(TKey key) => _buffer.TryGetPrior(key, out var prior) ? new Stamped<TValue>(prior, -1) : source.Get(key);
+        public override Stamped<TValue> Get(TKey key)
+        {
+            if (_buffer.TryGetPrior(key, out var prior))
+            {
+                // The buffer does not store the timestamp of the prior value.
+                return new Stamped<TValue>(prior, -1);
+            }
+
+            return source.Get(key);
+        }
     }
 }

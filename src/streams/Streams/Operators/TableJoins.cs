@@ -45,19 +45,29 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
         }
 
         var other = others.Get(record.Key);
-        if (!other.Has && (!StandsAlone || (!change.New.Has && !change.Old.Has)))
+        var hasOrHadValue = change.New.Has || change.Old.Has;
+        var changesUnmatchedResult = StandsAlone && hasOrHadValue;
+        if (!other.Has && !changesUnmatchedResult)
         {
             return;
         }
 
         var result = Join(record.Key, change.New, other.Maybe);
         var old = view.SendsOldValues ? Join(record.Key, change.Old, other.Maybe) : default;
-        Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)),
-            other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs));
+        var timestampMs = other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs;
+        Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)), timestampMs));
     }
 
-    private Maybe<TResult> Join(TKey key, Maybe<TValue> value, Maybe<TOther> other) =>
-        value.Has || (other.Has && OtherStandsAlone) ? Maybe.Of(join(key, value, other)) : default;
+    private Maybe<TResult> Join(TKey key, Maybe<TValue> value, Maybe<TOther> other)
+    {
+        var isOtherEnough = other.Has && OtherStandsAlone;
+        if (!value.Has && !isOtherEnough)
+        {
+            return default;
+        }
+
+        return Maybe.Of(join(key, value, other));
+    }
 }
 
 /// <summary>Merges the results of both sides of a join, and stores them if the result table has a store.</summary>
@@ -70,25 +80,27 @@ internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
-        var put = _store?.Put(record.Key, record.Value.New, record.TimestampMs) ?? PutResult.Latest;
-        if (put != PutResult.Refused)
+        var putResult = _store?.Put(record.Key, record.Value.New, record.TimestampMs) ?? PutResult.Latest;
+        if (putResult != PutResult.Refused)
         {
-            Forward(record.With(new Maybe<Change<TValue>>(
-                new Change<TValue>(record.Value.New, view.SendsOldValues ? record.Value.Old : default, put == PutResult.Latest))));
+            var oldValue = view.SendsOldValues ? record.Value.Old : default;
+            var change = new Change<TValue>(record.Value.New, oldValue, putResult == PutResult.Latest);
+            Forward(record.With(new Maybe<Change<TValue>>(change)));
         }
     }
 }
 
 /// <summary>The result of joining two tables.</summary>
 internal sealed class JoinedView<TKey, TValue>(
-    IReadOnlyList<string> stores, Func<ValueGetter<TKey, TValue>> createGetter, Action tellOldValues, string? store) : TableView<TKey, TValue>
+    IReadOnlyList<string> stores, Func<ValueGetter<TKey, TValue>> createGetter, Action enableUpstreamOldValues, string? store) : TableView<TKey, TValue>
 {
     public override IEnumerable<string> Stores => store is null ? stores : [store];
 
     public override bool EnableOldValues(bool evenIfStored)
     {
-        tellOldValues();
-        return SendsOldValues = true;
+        enableUpstreamOldValues();
+        SendsOldValues = true;
+        return true;
     }
 
     public override ValueGetter<TKey, TValue> CreateGetter() => store is null ? createGetter() : new StoredView<TKey, TValue>(store).CreateGetter();
@@ -109,15 +121,19 @@ internal sealed class JoinGetter<TKey, TValue, TOther, TResult>(
     {
         var value = values.Get(key);
         var other = others.Get(key);
-        var isThere = kind switch
+        var hasResult = kind switch
         {
             JoinKind.Inner => value.Has && other.Has,
             JoinKind.Left => value.Has,
             _ => value.Has || other.Has,
         };
-        return isThere
-            ? new Stamped<TResult>(
-                Maybe.Of(join(key, value.Maybe, other.Maybe)), Math.Max(value.Has ? value.TimestampMs : -1, other.Has ? other.TimestampMs : -1))
-            : default;
+        if (!hasResult)
+        {
+            return default;
+        }
+
+        var valueMs = value.Has ? value.TimestampMs : -1;
+        var otherMs = other.Has ? other.TimestampMs : -1;
+        return new Stamped<TResult>(Maybe.Of(join(key, value.Maybe, other.Maybe)), Math.Max(valueMs, otherMs));
     }
 }

@@ -15,18 +15,18 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
 
     public sealed override bool Flush()
     {
-        if (_held is not { Count: > 0 } held)
+        if (_held is not { Count: > 0 } pendingChanges)
         {
             return false;
         }
 
         // A topology has no cycles, so no change comes back to this step meanwhile.
-        foreach (var record in held.Values)
+        foreach (var record in pendingChanges.Values)
         {
             Forward(record);
         }
 
-        held.Clear();
+        pendingChanges.Clear();
         return true;
     }
 
@@ -38,13 +38,22 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
             return;
         }
 
-        // Keep the old value of the first held change, because that is the last value that downstream steps have seen.
-        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_held, record.MaybeKey, out var isHeld);
-        var old = isHeld ? held.Value.Old : record.Value.Old;
-        // Keep the first of equal strings, so that the later ones do not survive a garbage collection.
-        var key = isHeld && typeof(TKeyOut) == typeof(string) ? held.MaybeKey : record.MaybeKey;
+        ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(_held, record.MaybeKey, out var isPending);
+        var old = record.Value.Old;
+        var key = record.MaybeKey;
+        if (isPending)
+        {
+            // Keep the old value of the first pending change: it is the last value that downstream steps have seen.
+            old = pending.Value.Old;
+            if (typeof(TKeyOut) == typeof(string))
+            {
+                // Keep the first of equal strings, so that the later ones do not survive a garbage collection.
+                key = pending.MaybeKey;
+            }
+        }
+
         var change = new Change<TValueOut>(record.Value.New, old, record.Value.IsLatest);
-        held = new Record<TKeyOut, Change<TValueOut>>(key, new Maybe<Change<TValueOut>>(change), record.TimestampMs, record.Headers);
+        pending = new Record<TKeyOut, Change<TValueOut>>(key, new Maybe<Change<TValueOut>>(change), record.TimestampMs, record.Headers);
     }
 
     /// <summary>

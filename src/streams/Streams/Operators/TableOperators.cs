@@ -20,16 +20,17 @@ internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view) :
             return;
         }
 
-        var old = _store?.Get(record.Key).Maybe ?? default;
-        var put = _store?.Put(record.Key, record.MaybeValue, record.TimestampMs) ?? PutResult.Latest;
-        if (put == PutResult.Refused)
+        var storedValue = _store?.Get(record.Key).Maybe ?? default;
+        var putResult = _store?.Put(record.Key, record.MaybeValue, record.TimestampMs) ?? PutResult.Latest;
+        if (putResult == PutResult.Refused)
         {
             _context.Drop("it is older than the history of its table");
             return;
         }
 
-        Forward(record.With(
-            new Maybe<Change<TValue>>(new Change<TValue>(record.MaybeValue, view.SendsOldValues ? old : default, put == PutResult.Latest))));
+        var oldValue = view.SendsOldValues ? storedValue : default;
+        var change = new Change<TValue>(record.MaybeValue, oldValue, putResult == PutResult.Latest);
+        Forward(record.With(new Maybe<Change<TValue>>(change)));
     }
 }
 
@@ -39,7 +40,11 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
     private KeyValueStore<TKey, TValue> _store = null!;
     private TaskContext _context = null!;
 
-    public override void Open(TaskContext context) => (_context, _store) = (context, context.Store<KeyValueStore<TKey, TValue>>(store));
+    public override void Open(TaskContext context)
+    {
+        _store = context.Store<KeyValueStore<TKey, TValue>>(store);
+        _context = context;
+    }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -56,11 +61,11 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
 
 /// <summary>Makes a table whose values are computed from another's, or left out.</summary>
 /// <param name="store">Null if it keeps none of its own.</param>
-/// <param name="leavesOutNothings">
+/// <param name="skipsRedundantTombstones">
 /// Whether to drop a change that has neither an old nor a new value. This is possible only if old values are sent.
 /// </param>
 internal sealed class TableDerive<TKey, TSource, TValue>(
-    TableView<TKey, TValue> view, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool leavesOutNothings)
+    TableView<TKey, TValue> view, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool skipsRedundantTombstones)
     : Operator<TKey, Change<TSource>, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
@@ -77,21 +82,40 @@ internal sealed class TableDerive<TKey, TSource, TValue>(
         var change = record.Value;
         var value = Derive(record.Key, change.New);
         _context.IsOnOldValue = true;
-        var old = !view.SendsOldValues ? default : _store is null ? Derive(record.Key, change.Old) : _store.Get(record.Key).Maybe;
+        var old = GetOldValue(record.Key, change.Old);
         _context.IsOnOldValue = false;
-        if (leavesOutNothings && view.SendsOldValues && !old.Has && !value.Has)
+        var isRedundantTombstone = view.SendsOldValues && !old.Has && !value.Has;
+        if (skipsRedundantTombstones && isRedundantTombstone)
         {
             return;
         }
 
-        var put = _store?.Put(record.Key, value, record.TimestampMs);
-        if (put != PutResult.Refused)
+        var isLatest = change.IsLatest;
+        if (_store is not null)
         {
-            Forward(record.With(new Maybe<Change<TValue>>(new Change<TValue>(value, old, put is null ? change.IsLatest : put == PutResult.Latest))));
+            var putResult = _store.Put(record.Key, value, record.TimestampMs);
+            if (putResult == PutResult.Refused)
+            {
+                return;
+            }
+
+            isLatest = putResult == PutResult.Latest;
         }
+
+        Forward(record.With(new Maybe<Change<TValue>>(new Change<TValue>(value, old, isLatest))));
     }
 
-    private Maybe<TValue> Derive(TKey key, Maybe<TSource> from) => from.Has ? derive(key, from.Value) : default;
+    private Maybe<TValue> GetOldValue(TKey key, Maybe<TSource> oldSource)
+    {
+        if (!view.SendsOldValues)
+        {
+            return default;
+        }
+
+        return _store is null ? Derive(key, oldSource) : _store.Get(key).Maybe;
+    }
+
+    private Maybe<TValue> Derive(TKey key, Maybe<TSource> source) => source.Has ? derive(key, source.Value) : default;
 }
 
 internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue>, TKey, TValue>
@@ -137,9 +161,11 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
         }
     }
 
-    private void Forward(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old) =>
-        Forward(new Record<TNewKey, Change<TNewValue>>(
-            key, new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest)), record.TimestampMs, record.Headers));
+    private void Forward(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old)
+    {
+        var change = new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest));
+        Forward(new Record<TNewKey, Change<TNewValue>>(key, change, record.TimestampMs, record.Headers));
+    }
 
     /// <returns>No key where there is no entry, or it belongs to no group.</returns>
     private (Maybe<TNewKey> Key, Maybe<TNewValue> Value) Select(TKey key, Maybe<TValue> value)
@@ -150,6 +176,11 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
         }
 
         var (newKey, newValue) = select(key, value.Value);
-        return newKey is null || newValue is null ? default : (new Maybe<TNewKey>(newKey), new Maybe<TNewValue>(newValue));
+        if (newKey is null || newValue is null)
+        {
+            return default;
+        }
+
+        return (new Maybe<TNewKey>(newKey), new Maybe<TNewValue>(newValue));
     }
 }

@@ -38,7 +38,11 @@ internal class StoredView<TKey, TValue>(string store, bool isVersioned = false) 
 
     public override IEnumerable<string> Stores => [store];
 
-    public override bool EnableOldValues(bool evenIfStored) => SendsOldValues = true;
+    public override bool EnableOldValues(bool evenIfStored)
+    {
+        SendsOldValues = true;
+        return true;
+    }
 
     public override ValueGetter<TKey, TValue> CreateGetter() => new Getter(store);
 
@@ -106,10 +110,29 @@ internal sealed class DerivedView<TKey, TSource, TValue>(
 
     public override IEnumerable<string> Stores => store is null ? source.Stores : [store];
 
-    public override bool EnableOldValues(bool evenIfStored) => SendsOldValues |= store is not null || source.EnableOldValues(evenIfStored);
+    public override bool EnableOldValues(bool evenIfStored)
+    {
+        if (store is null)
+        {
+            SendsOldValues |= source.EnableOldValues(evenIfStored);
+        }
+        else
+        {
+            SendsOldValues = true;
+        }
 
-    public override ValueGetter<TKey, TValue> CreateGetter() =>
-        store is null ? new Getter(source.CreateGetter(), derive) : new StoredView<TKey, TValue>(store).CreateGetter();
+        return SendsOldValues;
+    }
+
+    public override ValueGetter<TKey, TValue> CreateGetter()
+    {
+        if (store is null)
+        {
+            return new Getter(source.CreateGetter(), derive);
+        }
+
+        return new StoredView<TKey, TValue>(store).CreateGetter();
+    }
 
     private sealed class Getter(ValueGetter<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive) : ValueGetter<TKey, TValue>
     {

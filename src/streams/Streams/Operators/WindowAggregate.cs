@@ -28,7 +28,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
     public override void Open(TaskContext context)
     {
-        (Context, Store) = (context, context.Store<WindowStore<TKey, TResult>>(aggregation.Store));
+        Store = context.Store<WindowStore<TKey, TResult>>(aggregation.Store);
+        Context = context;
         _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
         _expiredBeforeMs = Store.ExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
@@ -45,11 +46,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        CloseDue(Context.Watermarks.LimitMs, record.Headers);
+        CloseDueWindows(Context.Watermarks.LimitMs, record.Headers);
         Add(record);
     }
 
-    public sealed override void CloseDue(long limitMs) => CloseDue(limitMs, []);
+    public sealed override void CloseDue(long limitMs) => CloseDueWindows(limitMs, []);
 
     /// <returns>False if the record was dropped and counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
@@ -59,7 +60,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     /// <summary>The start of the last closed window, if all windows that end before this time are closed; negative for none.</summary>
     protected abstract long LastStartBefore(long closedUntilMs);
 
-    protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> before)
+    protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> stored)
     {
         if (startMs < _expiredBeforeMs)
         {
@@ -67,8 +68,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
             return;
         }
 
-        var (result, old) = aggregation.Add(record.Key, record.Value, before.Maybe);
-        var timestamp = before.Has ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
+        var (result, old) = aggregation.Add(record.Key, record.Value, stored.Maybe);
+        var timestamp = stored.Has ? Math.Max(record.TimestampMs, stored.TimestampMs) : record.TimestampMs;
         Put(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
     }
 
@@ -77,12 +78,13 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record.Headers, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value,
-                aggregation.View.SendsOldValues ? old : default);
+            var window = new Window(startMs, Milliseconds.Add(startMs, sizeMs));
+            var oldValue = aggregation.View.SendsOldValues ? old : default;
+            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
         }
     }
 
-    private void CloseDue(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void CloseDueWindows(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (aggregation.Emit == EmitStrategy.OnWindowClose)
         {
@@ -118,9 +120,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     }
 
     private void Forward(
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
-            new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old)
+    {
+        var change = new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old));
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), change, value.TimestampMs, headers));
+    }
 }
 
 /// <summary>Aggregates over windows that start at regular intervals.</summary>
@@ -154,8 +158,16 @@ internal sealed class WindowAggregate<TKey, TValue, TResult>(
         }
     }
 
-    // Round down to a window start, so that the store is not searched again until the next window closes.
-    protected override long LastStartBefore(long closedUntilMs) => closedUntilMs < SizeMs ? -1 : (closedUntilMs - SizeMs) / advanceMs * advanceMs;
+    protected override long LastStartBefore(long closedUntilMs)
+    {
+        if (closedUntilMs < SizeMs)
+        {
+            return -1;
+        }
+
+        // Round down to a window start, so that the store is not searched again until the next window closes.
+        return (closedUntilMs - SizeMs) / advanceMs * advanceMs;
+    }
 }
 
 /// <summary>A table whose keys have windows.</summary>
@@ -163,7 +175,11 @@ internal sealed class WindowedView<TKey, TValue>(string store) : TableView<Windo
 {
     public override IEnumerable<string> Stores => [store];
 
-    public override bool EnableOldValues(bool evenIfStored) => SendsOldValues = true;
+    public override bool EnableOldValues(bool evenIfStored)
+    {
+        SendsOldValues = true;
+        return true;
+    }
 
     public override ValueGetter<Windowed<TKey>, TValue> CreateGetter() => new Getter(store);
 

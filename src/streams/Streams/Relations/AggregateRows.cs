@@ -12,6 +12,9 @@ internal sealed class AggregateRows<T, TState, TResult>(
     /// <summary>The multisets of <see cref="GroupValues"/> begin at 0.</summary>
     private const int StateSlot = -1;
 
+    /// <summary>Estimates the memory of a decoded state from its stored length.</summary>
+    private const long CachedBytesPerStoredByte = 4;
+
     private readonly SerdeBytes<TState> _states = new(aggregator.States, "relation", isKey: false);
     private readonly SerdeBytes<TResult> _oldResults = new(results, "relation", isKey: false);
     private readonly SerdeBytes<TResult> _newResults = new(results, "relation", isKey: false);
@@ -24,7 +27,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
             return new Group(prefix, values) { State = aggregator.Create(first) };
         }
 
-        Store.CachedBytes += 4L * stored.Length;
+        Store.CachedBytes += CachedBytesPerStoredByte * stored.Length;
         var length = stored.Length;
         var rows = StateBytes.ReadNumber(ref stored);
         var group = new Group(prefix, values) { StoredLength = length, Rows = rows, State = _states.Read(stored) };
@@ -34,7 +37,12 @@ internal sealed class AggregateRows<T, TState, TResult>(
 
     protected override void Apply(Group group, T row, long count)
     {
-        group.Rows += group.Rows + count >= 0 ? count : throw RelationStore.MissingRow();
+        if (group.Rows + count < 0)
+        {
+            throw RelationStore.MissingRow();
+        }
+
+        group.Rows += count;
         group.State = aggregator.Add(group.State, row, count, group.Values);
     }
 
@@ -44,16 +52,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         group.Values.Save();
         if (result.Has)
         {
-            Store.ValueBuffer.ResetWrittenCount();
-            // Without removals the number is not needed, and a constant lets an unchanged state stay unwritten.
-            StateBytes.WriteNumber(Store.ValueBuffer, isAppendOnly ? 1 : group.Rows);
-            _states.WriteTo(group.State, Store.ValueBuffer);
-            var stateKey = KeyOf(group.Prefix);
-            if (group.StoredLength != Store.ValueBuffer.WrittenCount || !Store.TryRead(stateKey, out var stored)
-                || !stored.SequenceEqual(Store.ValueBuffer.WrittenSpan))
-            {
-                Store.Write(stateKey, Store.ValueBuffer.WrittenSpan, group.StoredLength);
-            }
+            WriteStateIfChanged(group);
         }
         else if (group.StoredLength > 0)
         {
@@ -61,6 +60,25 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
 
         Emit(group.Emitted, result);
+    }
+
+    private void WriteStateIfChanged(Group group)
+    {
+        var value = Store.ValueBuffer;
+        value.ResetWrittenCount();
+        // Without removals the row count is not needed, and a constant lets an unchanged state stay unwritten.
+        var rowCount = isAppendOnly ? 1 : group.Rows;
+        StateBytes.WriteNumber(value, rowCount);
+        _states.WriteTo(group.State, value);
+
+        var stateKey = KeyOf(group.Prefix);
+        var isUnchanged = group.StoredLength == value.WrittenCount
+            && Store.TryRead(stateKey, out var stored)
+            && stored.SequenceEqual(value.WrittenSpan);
+        if (!isUnchanged)
+        {
+            Store.Write(stateKey, value.WrittenSpan, group.StoredLength);
+        }
     }
 
     private void Emit(Maybe<TResult> old, Maybe<TResult> current)
@@ -104,7 +122,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
 
         public long Rows { get; set; }
 
-        /// <summary>The result that later steps have.</summary>
+        /// <summary>The last result that was sent downstream.</summary>
         public Maybe<TResult> Emitted { get; set; }
 
         public int StoredLength { get; init; }
@@ -120,9 +138,16 @@ internal sealed class NumberRows<T, TResult>(RowOutput<TResult> output, string s
 
     protected override void Apply(byte[] group, T row, long count)
     {
-        var before = Store.AddCount(group, count, countsCopies: !onlyFirst);
-        var last = Math.Min(Math.Max(before, before + count), onlyFirst ? 1 : long.MaxValue);
-        for (var number = Math.Min(before, before + count) + 1; number <= last; number++)
+        var oldCount = Store.AddCount(group, count, countsCopies: !onlyFirst);
+        var newCount = oldCount + count;
+        var firstNumber = Math.Min(oldCount, newCount) + 1;
+        var lastNumber = Math.Max(oldCount, newCount);
+        if (onlyFirst)
+        {
+            lastNumber = Math.Min(lastNumber, 1);
+        }
+
+        for (var number = firstNumber; number <= lastNumber; number++)
         {
             Output.Change(select(row, number), Math.Sign(count));
         }
@@ -134,7 +159,7 @@ internal sealed class NumberRows<T, TResult>(RowOutput<TResult> output, string s
     }
 }
 
-/// <summary>An aggregator of functions.</summary>
+/// <summary>An aggregator that is built from delegates. Its state includes the group's key.</summary>
 internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
     Func<T, TKey> keyOf, ISerde<TKey> keys, Func<TState> initial, Func<TState, T, long, TState> add, Func<TKey, TState, TResult> result,
     ISerde<TState> states)
@@ -152,12 +177,17 @@ internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
     public void Write((TKey Key, TState State) value, IBufferWriter<byte> destination)
     {
         var key = new ArrayBufferWriter<byte>();
-        var both = new ArrayBufferWriter<byte>();
+        var lengthPrefixedKey = new ArrayBufferWriter<byte>();
         keys.Write(value.Key, key);
-        StateBytes.WriteBytes(both, key.WrittenSpan);
-        destination.Write(both.WrittenSpan);
+        StateBytes.WriteBytes(lengthPrefixedKey, key.WrittenSpan);
+        destination.Write(lengthPrefixedKey.WrittenSpan);
         states.Write(value.State, destination);
     }
 
-    public (TKey Key, TState State) Read(ReadOnlySpan<byte> bytes) => (keys.Read(StateBytes.ReadBytes(ref bytes)), states.Read(bytes));
+    public (TKey Key, TState State) Read(ReadOnlySpan<byte> bytes)
+    {
+        var key = keys.Read(StateBytes.ReadBytes(ref bytes));
+        var state = states.Read(bytes);
+        return (key, state);
+    }
 }

@@ -5,8 +5,12 @@ namespace Milena.Streams;
 
 /// <summary>Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.</summary>
 /// <remarks>
-/// A record has many entries, because a change is much smaller than the cost of a record. An entry is a count, the event time and the row; or
-/// a zero, the writer's number and its watermark, all as <see cref="StateBytes"/>. The task that adds a row also removes it, so in that order.
+/// A record has many entries, because a change is much smaller than the cost of a record. The task that adds a row also
+/// removes it, so both changes arrive in order. The fields of an entry, encoded by <see cref="StateBytes"/>:
+/// <code>
+/// change     count (never 0)  event time       row
+/// watermark  0                writer's number  watermark
+/// </code>
 /// </remarks>
 internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T> key, ISerde<T> rows) : Node, IRowInput<T>, IRowReceiver<T>
 {
@@ -32,7 +36,8 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
         _key.ResetWrittenCount();
         key.Write(row, _key);
         using var bytes = _rows.Write(row);
-        var entries = Reserve(Partitioners.Murmur2(topic, _key.WrittenSpan, true, partitions) ?? 0, bytes.Span.Length);
+        var partition = Partitioners.Murmur2(topic, _key.WrittenSpan, true, partitions) ?? 0;
+        var entries = Reserve(partition, bytes.Span.Length);
         StateBytes.WriteNumber(entries, count);
         StateBytes.WriteNumber(entries, _context.RecordTimeMs);
         StateBytes.WriteBytes(entries, bytes.Span);
@@ -67,7 +72,7 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
 
     private ArrayBufferWriter<byte> Reserve(int partition, int bytes)
     {
-        if (_waiting[partition]?.WrittenCount + bytes > MaxRecordBytes)
+        if (_waiting[partition] is { } batch && batch.WrittenCount + bytes > MaxRecordBytes)
         {
             Send(partition);
         }
@@ -100,23 +105,36 @@ internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int w
 
     protected override void Take(in Record<int, byte[]> record)
     {
-        for (ReadOnlySpan<byte> entries = record.Value; !entries.IsEmpty;)
+        ReadOnlySpan<byte> entries = record.Value;
+        while (!entries.IsEmpty)
         {
-            if (StateBytes.ReadNumber(ref entries) is not 0 and var count)
+            var count = StateBytes.ReadNumber(ref entries);
+            if (count == 0)
+            {
+                ReadWatermark(ref entries);
+            }
+            else
             {
                 _context.RecordTimeMs = StateBytes.ReadNumber(ref entries);
                 Output.Change(_rows.Read(StateBytes.ReadBytes(ref entries)), count);
-                continue;
             }
+        }
+    }
 
-            var writer = StateBytes.ReadNumber(ref entries);
-            _watermarksMs[writer < writers ? writer : throw RelationStore.MorePartitions(writers)] = StateBytes.ReadNumber(ref entries);
-            var lowestMs = _watermarksMs.Min();
-            if (lowestMs > _watermarkMs)
-            {
-                _watermarkMs = lowestMs;
-                Output.Advance(lowestMs);
-            }
+    private void ReadWatermark(ref ReadOnlySpan<byte> entries)
+    {
+        var writer = StateBytes.ReadNumber(ref entries);
+        if (writer >= writers)
+        {
+            throw RelationStore.MorePartitions(writers);
+        }
+
+        _watermarksMs[writer] = StateBytes.ReadNumber(ref entries);
+        var lowestMs = _watermarksMs.Min();
+        if (lowestMs > _watermarkMs)
+        {
+            _watermarkMs = lowestMs;
+            Output.Advance(lowestMs);
         }
     }
 }

@@ -39,20 +39,24 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
 
     public sealed override void Open(TaskContext context)
     {
-        (Store, _isSurplus) = (RelationStore.Open(context, store), context.Id.Partition >= Output.Partitions);
+        Store = RelationStore.Open(context, store);
+        _isSurplus = context.Id.Partition >= Output.Partitions;
         if (key.ClosesAtMs is not null)
         {
-            _closings.UnionWith(Store.KeysUpTo(null).Select(stored => BinaryPrimitives.ReadInt64BigEndian(stored) ^ long.MinValue));
+            foreach (var storedKey in Store.KeysUpTo(null))
+            {
+                _closings.Add(FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey)));
+            }
         }
     }
 
     public sealed override void Change(T row, long count)
     {
-        var closing = key.ClosesAtMs?.Invoke(row) / MsPerSecond;
-        var prefix = PrefixOf(row, closing);
+        long? closingSecond = key.ClosesAtMs is null ? null : key.ClosesAtMs(row) / MsPerSecond;
+        var prefix = PrefixOf(row, closingSecond);
         if (!_groups.TryGetValue(prefix, out var group))
         {
-            group = Begin(prefix.ToArray(), row, closing);
+            group = Begin(prefix.ToArray(), row, closingSecond);
         }
 
         Apply(group, row, count);
@@ -66,20 +70,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     {
         WatermarkMs = watermarkMs;
         Flush();
-        // One second less, because division rounds negative times up.
-        var open = (watermarkMs / MsPerSecond) - (watermarkMs < 0 ? 1 : 0);
-        if (_closings.Count > 0 && _closings.Min < open)
-        {
-            var firstOpen = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64BigEndian(firstOpen, open ^ long.MinValue);
-            foreach (var closed in Store.KeysUpTo(firstOpen))
-            {
-                Store.Remove(closed);
-            }
-
-            _closings.RemoveWhere(closing => closing < open);
-        }
-
+        RemoveClosedGroups(watermarkMs);
         Output.Advance(watermarkMs);
     }
 
@@ -108,30 +99,59 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     /// <summary>Emits what has changed in the group's results, and stores it.</summary>
     protected abstract void Save(TGroup group);
 
-    private TGroup Begin(byte[] prefix, T first, long? closing)
+    /// <summary>Makes the big-endian bytes of signed numbers sort like the numbers. It is its own inverse.</summary>
+    private static long FlipSignBit(long number) => number ^ long.MinValue;
+
+    private void RemoveClosedGroups(long watermarkMs)
+    {
+        var firstOpenSecond = watermarkMs / MsPerSecond;
+        if (watermarkMs < 0)
+        {
+            // Division rounds negative times up.
+            firstOpenSecond--;
+        }
+
+        if (_closings.Count == 0 || _closings.Min >= firstOpenSecond)
+        {
+            return;
+        }
+
+        var firstOpenKey = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(firstOpenKey, FlipSignBit(firstOpenSecond));
+        foreach (var closedKey in Store.KeysUpTo(firstOpenKey))
+        {
+            Store.Remove(closedKey);
+        }
+
+        _closings.RemoveWhere(second => second < firstOpenSecond);
+    }
+
+    private TGroup Begin(byte[] prefix, T first, long? closingSecond)
     {
         if (_isSurplus)
         {
             throw RelationStore.MorePartitions(Output.Partitions);
         }
 
-        if (closing is { } second)
+        if (closingSecond is { } second)
         {
             _closings.Add(second);
         }
 
         Store.CachedBytes += GroupBytes;
-        return _groups.Dictionary[prefix] = Load(prefix, first);
+        var group = Load(prefix, first);
+        _groups.Dictionary[prefix] = group;
+        return group;
     }
 
-    private ReadOnlySpan<byte> PrefixOf(T row, long? closing)
+    private ReadOnlySpan<byte> PrefixOf(T row, long? closingSecond)
     {
         _key.ResetWrittenCount();
         key.Write(row, _key);
         _prefix.ResetWrittenCount();
-        if (closing is { } second)
+        if (closingSecond is { } second)
         {
-            BinaryPrimitives.WriteInt64BigEndian(_prefix.GetSpan(sizeof(long)), second ^ long.MinValue);
+            BinaryPrimitives.WriteInt64BigEndian(_prefix.GetSpan(sizeof(long)), FlipSignBit(second));
             _prefix.Advance(sizeof(long));
         }
 

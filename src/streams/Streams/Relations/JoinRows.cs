@@ -8,29 +8,40 @@ internal readonly record struct Sided<TLeft, TRight>(bool IsLeft, TLeft Left, TR
 
 internal sealed class SidedSerde<TLeft, TRight>(ISerde<TLeft> left, ISerde<TRight> right) : ISerde<Sided<TLeft, TRight>>
 {
+    private const byte LeftTag = 0;
+    private const byte RightTag = 1;
+
     private readonly SerdeBytes<TLeft> _left = new(left, "relation", isKey: false);
     private readonly SerdeBytes<TRight> _right = new(right, "relation", isKey: false);
 
     public void Write(Sided<TLeft, TRight> value, IBufferWriter<byte> destination)
     {
-        destination.Write([value.IsLeft ? (byte)0 : (byte)1]);
         if (value.IsLeft)
         {
+            destination.Write([LeftTag]);
             _left.WriteTo(value.Left, destination);
         }
         else
         {
+            destination.Write([RightTag]);
             _right.WriteTo(value.Right, destination);
         }
     }
 
-    public Sided<TLeft, TRight> Read(ReadOnlySpan<byte> bytes) =>
-        bytes[0] == 0 ? new(true, _left.Read(bytes[1..]), default!) : new(false, default!, _right.Read(bytes[1..]));
+    public Sided<TLeft, TRight> Read(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes[0] == LeftTag)
+        {
+            return new(IsLeft: true, _left.Read(bytes[1..]), default!);
+        }
+
+        return new(IsLeft: false, default!, _right.Read(bytes[1..]));
+    }
 }
 
-/// <summary>What a join makes of the rows of one side by themselves.</summary>
+/// <summary>One side of a join, with the results that its rows have without a partner's values.</summary>
 /// <param name="Unmatched">The result of a row that no row of the other side matches; null for none.</param>
-/// <param name="Matched">The result of a row that any do; null for none.</param>
+/// <param name="Matched">The result of a row that has at least one match; null for none.</param>
 internal sealed record JoinSide<T, TResult>(ISerde<T> Rows, bool IsAppendOnly, Func<T, TResult>? Unmatched, Func<T, TResult>? Matched = null)
 {
     public bool CountsMatches => Unmatched is not null || Matched is not null;
@@ -56,11 +67,11 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
     {
         if (row.IsLeft)
         {
-            Apply(row.Left, count, (group.Left, left), (group.Right, right), pair, condition);
+            ApplyToSide(row.Left, count, (group.Left, left), (group.Right, right), pair, condition);
         }
         else
         {
-            Apply(row.Right, count, (group.Right, right), (group.Left, left), _swappedPair, _swappedCondition);
+            ApplyToSide(row.Right, count, (group.Right, right), (group.Left, left), _swappedPair, _swappedCondition);
         }
     }
 
@@ -73,49 +84,51 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
     private static Func<TRight, TLeft, T>? Swap<T>(Func<TLeft, TRight, T>? function) =>
         function is null ? null : (row, other) => function(other, row);
 
-    private void Apply<T, TOther>(
+    private void ApplyToSide<T, TOther>(
         T row, long count, (RowTree<T> Tree, JoinSide<T, TResult> Side) own, (RowTree<TOther> Tree, JoinSide<TOther, TResult> Side) other,
-        Func<T, TOther, TResult>? paired, Func<T, TOther, bool>? matches)
+        Func<T, TOther, TResult>? joinPair, Func<T, TOther, bool>? isMatch)
     {
         var stored = own.Side.IsAppendOnly ? own.Tree.Append(row, count) : own.Tree.Add(row, count);
-        var found = 0L;
+        var matchCount = 0L;
         foreach (var partner in other.Tree.From())
         {
             var partnerRow = other.Tree.RowOf(partner);
-            if (matches?.Invoke(row, partnerRow) == false)
+            if (isMatch is not null && !isMatch(row, partnerRow))
             {
                 continue;
             }
 
-            found += partner.Count;
+            matchCount += partner.Count;
             if (other.Side.CountsMatches)
             {
                 var wasMatched = partner.Matches > 0;
                 partner.Matches += count;
                 other.Tree.Touch(partner);
-                if (wasMatched != partner.Matches > 0)
+                var isMatched = partner.Matches > 0;
+                if (wasMatched != isMatched)
                 {
                     EmitAlone(other.Side, partnerRow, wasMatched, -partner.Count);
-                    EmitAlone(other.Side, partnerRow, !wasMatched, partner.Count);
+                    EmitAlone(other.Side, partnerRow, isMatched, partner.Count);
                 }
             }
 
-            if (paired is not null)
+            if (joinPair is not null)
             {
-                Output.Change(paired(row, partnerRow), checked(count * partner.Count));
+                Output.Change(joinPair(row, partnerRow), checked(count * partner.Count));
             }
         }
 
         if (own.Side.CountsMatches)
         {
-            stored.Matches = found;
-            EmitAlone(own.Side, row, found > 0, count);
+            stored.Matches = matchCount;
+            EmitAlone(own.Side, row, matchCount > 0, count);
         }
     }
 
     private void EmitAlone<T>(JoinSide<T, TResult> side, T row, bool isMatched, long count)
     {
-        if ((isMatched ? side.Matched : side.Unmatched) is { } select)
+        var select = isMatched ? side.Matched : side.Unmatched;
+        if (select is not null)
         {
             Output.Change(select(row), count);
         }

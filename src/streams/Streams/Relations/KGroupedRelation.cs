@@ -47,7 +47,15 @@ public sealed class KGroupedRelation<TKey, T>
         Aggregate(() => 0L, (total, _, count) => total + count, select, Serdes.For<long>(), rows);
 
     /// <summary>One row of each group. If rows are never removed, it is the first that arrives, and only keys are stored.</summary>
-    public KRelation<T> First() => _relation.IsAppendOnly ? Number((row, _) => row, _relation.Rows, onlyFirst: true) : Top(1, Unordered);
+    public KRelation<T> First()
+    {
+        if (_relation.IsAppendOnly)
+        {
+            return Number((row, _) => row, _relation.Rows, onlyFirst: true);
+        }
+
+        return Top(1, Unordered);
+    }
 
     /// <summary>The first rows of each group. Among rows that sort alike, the bytes of their format decide.</summary>
     /// <param name="limit">The highest rank.</param>
@@ -63,9 +71,9 @@ public sealed class KGroupedRelation<TKey, T>
     /// <summary>Each row with a value that depends on its neighbours. A row that arrives late corrects the values around it.</summary>
     public KRelation<TResult> Over<TValue, TResult>(RowWindow<T, TValue> window, Func<T, TValue, TResult> select, ISerde<TResult>? rows = null)
     {
-        var input = _relation.Rows;
-        var complete = window with { Values = window.Values ?? Formats.For<TValue>() };
-        return Step("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, input, complete, select));
+        var inputSerde = _relation.Rows;
+        var windowWithSerde = window with { Values = window.Values ?? Formats.For<TValue>() };
+        return Step("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, inputSerde, windowWithSerde, select));
     }
 
     /// <summary>A result for each pair of rows that match. The key's format and closing time are those of this side.</summary>
@@ -82,8 +90,8 @@ public sealed class KGroupedRelation<TKey, T>
     public KRelation<TResult> Match<TOther, TResult>(
         KGroupedRelation<TKey, TOther> other, Func<T, bool, TResult> select, Func<T, TOther, bool>? condition = null, ISerde<TResult>? rows = null)
     {
-        var own = SideOf(row => select(row, false)) with { Matched = row => select(row, true) };
-        return Join(other, own, other.SideOf<TResult>(null), null, condition, rows);
+        var thisSide = SideOf(row => select(row, false)) with { Matched = row => select(row, true) };
+        return Join(other, thisSide, other.SideOf<TResult>(null), null, condition, rows);
     }
 
     internal KRelation<TResult> Number<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows, bool onlyFirst) =>
@@ -94,22 +102,28 @@ public sealed class KGroupedRelation<TKey, T>
     private KRelation<TResult> Top<TResult>(TopRule<T> rule, Func<T, long, TResult> select, ISerde<TResult>? rows)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(rule.Limit, "limit");
-        var input = _relation.Rows;
+        var inputSerde = _relation.Rows;
         var isAppendOnly = _relation.IsAppendOnly;
-        return Step("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, input, isAppendOnly, rule, select));
+        return Step("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, inputSerde, isAppendOnly, rule, select));
     }
 
     private KRelation<TResult> Join<TOther, TResult>(
         KGroupedRelation<TKey, TOther> other, JoinSide<T, TResult> left, JoinSide<TOther, TResult> right, Func<T, TOther, TResult>? pair,
         Func<T, TOther, bool>? condition, ISerde<TResult>? rows)
     {
-        var both = _relation.Map(row => new Sided<T, TOther>(true, row, default!), new SidedSerde<T, TOther>(left.Rows, right.Rows))
-            .Concat(other._relation.Map(row => new Sided<T, TOther>(false, default!, row)));
-        return both.GroupBy(row => row.IsLeft ? _key(row.Left) : other._key(row.Right), _keys, _closesAtMs).Step(
+        var sidedSerde = new SidedSerde<T, TOther>(left.Rows, right.Rows);
+        var leftRows = _relation.Map(row => new Sided<T, TOther>(IsLeft: true, row, default!), sidedSerde);
+        var rightRows = other._relation.Map(row => new Sided<T, TOther>(IsLeft: false, default!, row));
+        var bothSides = leftRows.Concat(rightRows);
+        var grouped = bothSides.GroupBy(row => row.IsLeft ? _key(row.Left) : other._key(row.Right), _keys, _closesAtMs);
+
+        // A side that counts matches retracts a row's result when the row gets its first match.
+        var isAppendOnly = bothSides.IsAppendOnly && !left.CountsMatches && !right.CountsMatches;
+        return grouped.Step(
             "JOIN",
             rows,
             (output, store, key) => new JoinRows<T, TOther, TResult>(output, store, key, left, right, pair, condition),
-            both.IsAppendOnly && !left.CountsMatches && !right.CountsMatches);
+            isAppendOnly);
     }
 
     private KRelation<TResult> Step<TResult>(
@@ -123,6 +137,12 @@ public sealed class KGroupedRelation<TKey, T>
     private GroupKey<T> CreateKey()
     {
         var keys = new SerdeBytes<TKey>(_keys, "relation", isKey: true);
-        return new GroupKey<T>((row, to) => keys.WriteTo(_key(row), to), _closesAtMs is { } closesAtMs ? row => closesAtMs(_key(row)) : null);
+        Func<T, long>? rowClosesAtMs = null;
+        if (_closesAtMs is { } closesAtMs)
+        {
+            rowClosesAtMs = row => closesAtMs(_key(row));
+        }
+
+        return new GroupKey<T>((row, destination) => keys.WriteTo(_key(row), destination), rowClosesAtMs);
     }
 }

@@ -141,12 +141,12 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         var topic = $"KRELATION-{Builder.Topology.InternalTopics.Count}-repartition";
         Builder.Topology.AddInternalTopic(topic, Partitions);
         var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
-        var targets = Serdes.For<int>();
-        var entries = Serdes.For<byte[]>();
+        var partitionSerde = Serdes.For<int>();
+        var entriesSerde = Serdes.For<byte[]>();
         // A test driver has one partition, whatever the count.
-        var sink = new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, targets, entries, (_, to, _, count) => to % count);
+        var sink = new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, partitionSerde, entriesSerde, (_, partition, _, count) => partition % count);
         Builder.Topology.Add(sink, writer);
-        var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, targets, entries, null));
+        var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, partitionSerde, entriesSerde, null));
         return new RelationNode(Builder, source, [source.Name], Partitions)
             .Then<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
     }

@@ -54,8 +54,8 @@ public sealed class GroupValues
         key.Write(_prefix);
         StateBytes.WriteNumber(key, multiset);
         RelationStore.WriteKeyPart(key, bytes.WrittenSpan);
-        var before = _store.AddCount(key.WrittenSpan, count, countsCopies: !_isAppendOnly);
-        return before == 0 || before + count == 0;
+        var oldCount = _store.AddCount(key.WrittenSpan, count, countsCopies: !_isAppendOnly);
+        return oldCount == 0 || oldCount + count == 0;
     }
 
     /// <summary>A sorted multiset.</summary>
@@ -65,7 +65,8 @@ public sealed class GroupValues
         if (!_sorted.TryGetValue(multiset, out var sorted))
         {
             var tree = new RowTree<TValue>(_store, _prefix, multiset, new SerdeBytes<TValue>(format, _store.Name, isKey: false), order);
-            _sorted[multiset] = sorted = (new SortedValues<TValue>(tree), tree.Save);
+            sorted = (new SortedValues<TValue>(tree), tree.Save);
+            _sorted[multiset] = sorted;
         }
 
         return (SortedValues<TValue>)sorted.Values;
@@ -73,7 +74,12 @@ public sealed class GroupValues
 
     internal void Save()
     {
-        foreach (var (_, save) in _sorted?.Values ?? Enumerable.Empty<(object, Action)>())
+        if (_sorted is null)
+        {
+            return;
+        }
+
+        foreach (var (_, save) in _sorted.Values)
         {
             save();
         }

@@ -19,6 +19,7 @@ internal sealed class ChangeRecords<T, TKey> : RelationSink<T, TKey, RowChange<T
 internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> keys, ISerde<T> rows) : RelationSink<T, TKey, T>
 {
     private const int MaxHeldBytes = 4 << 20;
+    private const int MaxPendingBytesWithRemovals = 4 * MaxHeldBytes;
     private const int EntryBytes = 256;
 
     private readonly SerdeBytes<TKey> _keys = new(keys, "relation", isKey: true);
@@ -36,11 +37,30 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
     {
         var key = keyOf(row);
         using var bytes = _keys.Write(key);
-        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_held.GetAlternateLookup<ReadOnlySpan<byte>>(), bytes.Span, out var isHeld);
-        _removed += count < 0 ? 1 : isHeld && !held.New.Has ? -1 : 0;
-        held = (key, isHeld || count > 0 ? held.Old : new Maybe<T>(row), count > 0 ? new Maybe<T>(row) : default);
-        _heldBytes += isHeld ? 0 : EntryBytes + bytes.Span.Length;
-        if (_heldBytes > (_removed == 0 ? MaxHeldBytes : 4 * MaxHeldBytes))
+        var lookup = _held.GetAlternateLookup<ReadOnlySpan<byte>>();
+        ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(lookup, bytes.Span, out var wasPending);
+        if (count < 0)
+        {
+            _removed++;
+        }
+        else if (wasPending && !pending.New.Has)
+        {
+            _removed--;
+        }
+
+        var isAddition = count > 0;
+        if (!wasPending)
+        {
+            // If a key's first change is a removal, it shows the row that the key had at the last flush.
+            pending.Old = isAddition ? default : new Maybe<T>(row);
+            _heldBytes += EntryBytes + bytes.Span.Length;
+        }
+
+        pending.Key = key;
+        pending.New = isAddition ? new Maybe<T>(row) : default;
+
+        var maxBytes = _removed == 0 ? MaxHeldBytes : MaxPendingBytesWithRemovals;
+        if (_heldBytes > maxBytes)
         {
             Flush();
         }
@@ -55,7 +75,9 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
 
         foreach (var (key, old, current) in _held.Values)
         {
-            if (old.Has != current.Has || (old.Has && !AreEqual(old.Value, current.Value)))
+            var isInsertOrDelete = old.Has != current.Has;
+            var isUpdate = old.Has && current.Has && !AreEqual(old.Value, current.Value);
+            if (isInsertOrDelete || isUpdate)
             {
                 Forward(new Maybe<TKey>(key), current);
             }

@@ -50,7 +50,8 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     public override void Open(TaskContext context)
     {
-        (_context, _store) = (context, RelationStore.Open(context, store));
+        _store = RelationStore.Open(context, store);
+        _context = context;
         if (_store.TryRead(Key, out var stored))
         {
             _watermarkMs = BinaryPrimitives.ReadInt64BigEndian(stored);
@@ -92,7 +93,11 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
         return true;
     }
 
-    private void Follow() => _watermarkMs = Math.Max(_watermarkMs, Math.Min(_latestMs, _context.Watermarks.LimitMs) - graceMs);
+    private void Follow()
+    {
+        var reachedMs = Math.Min(_latestMs, _context.Watermarks.LimitMs);
+        _watermarkMs = Math.Max(_watermarkMs, reachedMs - graceMs);
+    }
 }
 
 /// <summary>Passes its rows on, and adds constant ones once, in the first task.</summary>

@@ -7,8 +7,12 @@ namespace Milena.Streams;
 
 /// <summary>The state of one step of a relation: a map of bytes whose values may be larger than a record.</summary>
 /// <remarks>
-/// A value begins with the number of further chunks. Each of those has the value's key, followed by its number as four bytes. So no key may be
-/// the beginning of another.
+/// A large value is split into chunks, each an entry of the map. So no key may be a prefix of another.
+/// <code>
+/// chunk  key                         entry
+/// 0      key                         timestamp, number of further chunks (zigzag varint), bytes
+/// n      key, n (int32, big-endian)  timestamp, 0 (one byte), bytes
+/// </code>
 /// </remarks>
 internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
 {
@@ -39,11 +43,13 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <inheritdoc cref="KeyBuffer"/>
     public ArrayBufferWriter<byte> ValueBuffer { get; } = new();
 
-    public static StoreDefinition Define(string name, bool hasWatermark) => new StoreDefinition<RelationStore>(
-        name, (store, context, changelog) => new RelationStore(store, context.Memory.CreateMap($"{store}-{context.Id}"), context, changelog))
+    public static StoreDefinition Define(string name, bool hasWatermark)
     {
-        HasWatermark = hasWatermark,
-    };
+        return new StoreDefinition<RelationStore>(name, CreateStore) { HasWatermark = hasWatermark };
+
+        static RelationStore CreateStore(string storeName, TaskContext context, Changelog? changelog) =>
+            new(storeName, context.Memory.CreateMap($"{storeName}-{context.Id}"), context, changelog);
+    }
 
     /// <inheritdoc cref="RequireExactlyOnce"/>
     public static RelationStore Open(TaskContext context, string name) => RequireExactlyOnce(context).Store<RelationStore>(name);
@@ -67,16 +73,16 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         "A row is removed from a relation that does not have it. A function gives different results for equal rows, or state was lost.");
 
     /// <summary>Writes a part of a key, so that no part is the beginning of another.</summary>
-    public static void WriteKeyPart(ArrayBufferWriter<byte> to, ReadOnlySpan<byte> part)
+    public static void WriteKeyPart(ArrayBufferWriter<byte> destination, ReadOnlySpan<byte> part)
     {
-        StateBytes.WriteNumber(to, part.Length);
+        StateBytes.WriteNumber(destination, part.Length);
         if (part.Length <= MaxKeyPartBytes)
         {
-            to.Write(part);
+            destination.Write(part);
         }
         else
         {
-            to.Advance(SHA256.HashData(part, to.GetSpan(SHA256.HashSizeInBytes)));
+            destination.Advance(SHA256.HashData(part, destination.GetSpan(SHA256.HashSizeInBytes)));
         }
     }
 
@@ -89,13 +95,15 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         }
 
         value = entry.AsSpan(TimeBytes);
-        if (StateBytes.ReadNumber(ref value) is > 0 and var more)
+        var extraChunks = StateBytes.ReadNumber(ref value);
+        if (extraChunks > 0)
         {
-            var whole = new ArrayBufferWriter<byte>((int)(more + 1) * ChunkBytes);
+            var whole = new ArrayBufferWriter<byte>((int)(extraChunks + 1) * ChunkBytes);
             whole.Write(value);
-            for (var chunk = 1; chunk <= more; chunk++)
+            for (var chunk = 1; chunk <= extraChunks; chunk++)
             {
-                whole.Write((_entries.Get(KeyOf(key, chunk).Span) ?? throw MissingRow()).AsSpan(TimeBytes + 1));
+                var chunkEntry = _entries.Get(KeyOf(key, chunk).Span) ?? throw MissingRow();
+                whole.Write(chunkEntry.AsSpan(TimeBytes + 1));
             }
 
             value = whole.WrittenSpan;
@@ -107,14 +115,15 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <param name="replacedLength">The length of the value that the key had; it matters only for values with several chunks.</param>
     public void Write(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int replacedLength = 0)
     {
-        var more = MoreChunks(value.Length);
-        for (var chunk = 0; chunk <= more; chunk++)
+        var extraChunks = MoreChunks(value.Length);
+        for (var chunk = 0; chunk <= extraChunks; chunk++)
         {
             var rest = value[(chunk * ChunkBytes)..];
-            Put(KeyOf(key, chunk), chunk == 0 ? more : 0, rest[..Math.Min(rest.Length, ChunkBytes)]);
+            var announcedChunks = chunk == 0 ? extraChunks : 0;
+            Put(KeyOf(key, chunk), announcedChunks, rest[..Math.Min(rest.Length, ChunkBytes)]);
         }
 
-        RemoveChunks(key, more + 1, replacedLength);
+        RemoveChunks(key, extraChunks + 1, replacedLength);
     }
 
     /// <inheritdoc cref="Write" path="/param"/>
@@ -126,22 +135,28 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <exception cref="StreamsException">The count would be negative.</exception>
     public long AddCount(ReadOnlySpan<byte> key, long count, bool countsCopies = true)
     {
-        var before = TryRead(key, out var stored) ? StateBytes.ReadNumber(ref stored) : 0;
-        if (before + count <= 0)
+        var oldCount = TryRead(key, out var stored) ? StateBytes.ReadNumber(ref stored) : 0;
+        var newCount = oldCount + count;
+        if (newCount < 0)
         {
-            Remove(before + count == 0 ? key : throw MissingRow());
+            throw MissingRow();
         }
-        else if (countsCopies || before == 0)
+
+        if (newCount == 0)
+        {
+            Remove(key);
+        }
+        else if (countsCopies || oldCount == 0)
         {
             ValueBuffer.ResetWrittenCount();
-            StateBytes.WriteNumber(ValueBuffer, before + count);
+            StateBytes.WriteNumber(ValueBuffer, newCount);
             Write(key, ValueBuffer.WrittenSpan);
         }
 
-        return before;
+        return oldCount;
     }
 
-    /// <summary>All keys up to one, in order.</summary>
+    /// <summary>All keys up to the given one, in order.</summary>
     /// <param name="last">Null for all.</param>
     public IEnumerable<byte[]> KeysUpTo(byte[]? last) => _entries.Scan(null, last).Select(entry => entry.Key);
 
@@ -160,26 +175,35 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         return _key.WrittenMemory;
     }
 
-    private void Put(ReadOnlyMemory<byte> key, int more, ReadOnlySpan<byte> bytes)
+    private void Put(ReadOnlyMemory<byte> key, int extraChunks, ReadOnlySpan<byte> bytes)
     {
         // Up to 63 further chunks take one byte, and the 8,192 of the largest array take three.
-        var timeMs = Math.Max(0, _context.RecordTimeMs);
-        var header = more < 64 ? 1 : more < 8192 ? 2 : 3;
-        var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + header + bytes.Length);
-        BinaryPrimitives.WriteInt64BigEndian(entry, timeMs);
-        for (var i = 0; i < header; i++)
+        var varintBytes = extraChunks switch
         {
-            entry[TimeBytes + i] = (byte)((((more << 1) >> (7 * i)) & 0x7F) | (i < header - 1 ? 0x80 : 0));
+            < 64 => 1,
+            < 8192 => 2,
+            _ => 3,
+        };
+        var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + varintBytes + bytes.Length);
+        var timeMs = Math.Max(0, _context.RecordTimeMs);
+        BinaryPrimitives.WriteInt64BigEndian(entry, timeMs);
+
+        var zigzag = extraChunks << 1;
+        for (var i = 0; i < varintBytes; i++)
+        {
+            var continuationBit = i < varintBytes - 1 ? 0x80 : 0;
+            entry[TimeBytes + i] = (byte)((zigzag & 0x7F) | continuationBit);
+            zigzag >>= 7;
         }
 
-        bytes.CopyTo(entry.AsSpan(TimeBytes + header));
+        bytes.CopyTo(entry.AsSpan(TimeBytes + varintBytes));
         _entries.Put(key.Span, entry);
         _changelog?.Write(key, entry.AsMemory(TimeBytes), timeMs, isKept: true);
     }
 
-    private void RemoveChunks(ReadOnlySpan<byte> key, int first, int length)
+    private void RemoveChunks(ReadOnlySpan<byte> key, int firstChunk, int valueLength)
     {
-        for (var chunk = first; chunk <= MoreChunks(length); chunk++)
+        for (var chunk = firstChunk; chunk <= MoreChunks(valueLength); chunk++)
         {
             var chunkKey = KeyOf(key, chunk);
             _entries.Remove(chunkKey.Span);

@@ -23,7 +23,18 @@ internal sealed class StoredRow<T>(byte[] bytes)
 }
 
 /// <summary>A node of a <see cref="RowTree{T}"/>.</summary>
-/// <remarks>In <see cref="StateBytes"/>: whether it is inner, the last id given out (in the root), and the four fields of each row.</remarks>
+/// <remarks>
+/// The stored page, encoded by <see cref="StateBytes"/>:
+/// <code>
+/// number  1 for an inner page, 0 for a leaf
+/// number  the last page id that was allocated; used only in the root
+/// for each row:
+///   bytes   the row
+///   number  Count
+///   number  Matches
+///   bytes   Emitted
+/// </code>
+/// </remarks>
 internal sealed class RowPage<T>(long id)
 {
     public long Id => id;
@@ -74,24 +85,28 @@ internal sealed class RowPage<T>(long id)
         Rows.RemoveAt(index);
     }
 
-    /// <summary>Moves its rows from one on to an empty page.</summary>
-    public void MoveTo(RowPage<T> empty, int first)
+    /// <summary>Moves the rows from the given index onwards to an empty page.</summary>
+    public void MoveTo(RowPage<T> emptyPage, int firstIndex)
     {
-        Rows[first..].ForEach(row => empty.Insert(empty.Rows.Count, row));
-        Rows.RemoveRange(first, Rows.Count - first);
-        RowBytes -= empty.RowBytes;
+        foreach (var row in Rows[firstIndex..])
+        {
+            emptyPage.Insert(emptyPage.Rows.Count, row);
+        }
+
+        Rows.RemoveRange(firstIndex, Rows.Count - firstIndex);
+        RowBytes -= emptyPage.RowBytes;
     }
 
-    public void Write(ArrayBufferWriter<byte> to)
+    public void Write(ArrayBufferWriter<byte> destination)
     {
-        StateBytes.WriteNumber(to, IsInner ? 1 : 0);
-        StateBytes.WriteNumber(to, LastId);
+        StateBytes.WriteNumber(destination, IsInner ? 1 : 0);
+        StateBytes.WriteNumber(destination, LastId);
         foreach (var row in Rows)
         {
-            StateBytes.WriteBytes(to, row.Bytes);
-            StateBytes.WriteNumber(to, row.Count);
-            StateBytes.WriteNumber(to, row.Matches);
-            StateBytes.WriteBytes(to, row.Emitted);
+            StateBytes.WriteBytes(destination, row.Bytes);
+            StateBytes.WriteNumber(destination, row.Count);
+            StateBytes.WriteNumber(destination, row.Matches);
+            StateBytes.WriteBytes(destination, row.Emitted);
         }
     }
 }

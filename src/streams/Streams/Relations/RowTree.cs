@@ -15,8 +15,15 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private const int MaxLeafBytes = 2 << 10;
     private const int MaxInnerBytes = 4 << 10;
 
-    /// <summary>The stored fields of a row besides its bytes, and its objects in the cache.</summary>
-    private const int StoredRowBytes = 8, CachedRowBytes = 128;
+    private const int MinLeafRowsToSplit = 2;
+    private const int MinInnerRowsToSplit = 4;
+    private const long RootId = 0;
+
+    /// <summary>The estimated size of a row's stored fields, besides its bytes.</summary>
+    private const int StoredRowBytes = 8;
+
+    /// <summary>The estimated size of a row's objects in the cache.</summary>
+    private const int CachedRowBytes = 128;
 
     /// <summary>A scan caches no more pages than this, so that it can pass a group that is larger than the memory.</summary>
     private const int MaxScannedPages = 64;
@@ -27,7 +34,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Whether scans cache all pages. Needed if rows of several scans are changed afterwards.</summary>
     public bool CachesAll { get; init; }
 
-    private RowPage<T> Root => _root ??= Read(0) ?? new RowPage<T>(0);
+    private RowPage<T> Root => _root ??= Read(RootId) ?? new RowPage<T>(RootId);
 
     public T RowOf(StoredRow<T> stored)
     {
@@ -39,9 +46,24 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         return stored.Row.Value;
     }
 
-    public int Compare(StoredRow<T> left, StoredRow<T> right) => ReferenceEquals(left, right) ? 0
-        : order?.Compare(RowOf(left), RowOf(right)) is { } sign and not 0 ? sign
-        : left.Bytes.AsSpan().SequenceCompareTo(right.Bytes);
+    public int Compare(StoredRow<T> left, StoredRow<T> right)
+    {
+        if (ReferenceEquals(left, right))
+        {
+            return 0;
+        }
+
+        if (order is not null)
+        {
+            var comparison = order.Compare(RowOf(left), RowOf(right));
+            if (comparison != 0)
+            {
+                return comparison;
+            }
+        }
+
+        return left.Bytes.AsSpan().SequenceCompareTo(right.Bytes);
+    }
 
     /// <summary>Adds or removes copies of a row.</summary>
     /// <returns>The row with its new count. It has left the tree if that is zero.</returns>
@@ -56,14 +78,21 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Notes that a field of a row has changed.</summary>
     public void Touch(StoredRow<T> stored) => Touch(stored.Page!);
 
-    /// <summary>The rows from one on, which need not be in the tree. The tree must not gain or lose rows meanwhile.</summary>
-    /// <param name="first">Null for all rows.</param>
-    public IEnumerable<StoredRow<T>> From(StoredRow<T>? first = null) =>
-        first is null && !Root.IsInner ? Root.Rows : Scan(Root, first, isBack: false);
+    /// <summary>Scans forwards. The tree must not gain or lose rows meanwhile.</summary>
+    /// <param name="first">The inclusive lower bound, which need not be in the tree; null for all rows.</param>
+    public IEnumerable<StoredRow<T>> From(StoredRow<T>? first = null)
+    {
+        if (first is null && !Root.IsInner)
+        {
+            return Root.Rows;
+        }
 
-    /// <summary>The rows before one, the last first.</summary>
+        return Scan(Root, first, isReverse: false);
+    }
+
+    /// <summary>The rows before the given one, in descending order.</summary>
     /// <param name="end">Null for all rows.</param>
-    public IEnumerable<StoredRow<T>> Before(StoredRow<T>? end = null) => Scan(Root, end, isBack: true);
+    public IEnumerable<StoredRow<T>> Before(StoredRow<T>? end = null) => Scan(Root, end, isReverse: true);
 
     public void Save()
     {
@@ -72,7 +101,12 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             Save(_root);
         }
 
-        foreach (var page in _pages?.Values ?? Enumerable.Empty<RowPage<T>>())
+        if (_pages is null)
+        {
+            return;
+        }
+
+        foreach (var page in _pages.Values)
         {
             Save(page);
         }
@@ -81,7 +115,12 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private static bool IsFull(RowPage<T> page)
     {
         var bytes = page.RowBytes + (StoredRowBytes * page.Rows.Count);
-        return page.IsInner ? bytes > MaxInnerBytes && page.Rows.Count >= 4 : bytes > MaxLeafBytes && page.Rows.Count >= 2;
+        if (page.IsInner)
+        {
+            return bytes > MaxInnerBytes && page.Rows.Count >= MinInnerRowsToSplit;
+        }
+
+        return bytes > MaxLeafBytes && page.Rows.Count >= MinLeafRowsToSplit;
     }
 
     private StoredRow<T> Add(T row, long count, bool appends)
@@ -94,8 +133,18 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private StoredRow<T> Change(RowPage<T> page, StoredRow<T> row, long count, bool appends)
     {
         var index = appends ? ~page.Rows.Count : Find(page, row);
-        var changed = page.IsInner ? ChangeChild(page, index >= 0 ? index : ~index - 1, row, count, appends) : ChangeLeaf(page, index, row, count);
-        if (page.Id == 0 && count > 0 && IsFull(page))
+        StoredRow<T> changed;
+        if (page.IsInner)
+        {
+            var childIndex = index >= 0 ? index : ~index - 1;
+            changed = ChangeChild(page, childIndex, row, count, appends);
+        }
+        else
+        {
+            changed = ChangeLeaf(page, index, row, count);
+        }
+
+        if (page.Id == RootId && count > 0 && IsFull(page))
         {
             // The root keeps its id, so its rows move to a new child.
             var child = NewPage(page, 0);
@@ -152,25 +201,27 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave full pages.</summary>
     private void Split(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
     {
-        var first = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
-        var sibling = NewPage(child, first);
+        var splitIndex = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
+        var sibling = NewPage(child, splitIndex);
         var lowest = sibling.Rows[0];
-        parent.Insert(index + 1, new StoredRow<T>(appends ? [] : lowest.Bytes) { Row = lowest.Row, Count = sibling.Id });
+        var separator = appends ? [] : lowest.Bytes;
+        parent.Insert(index + 1, new StoredRow<T>(separator) { Row = lowest.Row, Count = sibling.Id });
         Touch(child);
         Touch(parent);
     }
 
-    /// <summary>A page with the rows of another from one on.</summary>
-    private RowPage<T> NewPage(RowPage<T> from, int first)
+    private RowPage<T> NewPage(RowPage<T> source, int firstIndex)
     {
-        var page = new RowPage<T>(++Root.LastId) { IsInner = from.IsInner };
-        from.MoveTo(page, first);
+        Root.LastId++;
+        var page = new RowPage<T>(Root.LastId) { IsInner = source.IsInner };
+        source.MoveTo(page, firstIndex);
         Touch(Root);
         Touch(page);
         return page;
     }
 
-    /// <summary>As a binary search of a list. The first row of an inner page counts as lower than all.</summary>
+    /// <summary>Searches one page. The first row of an inner page counts as lower than all rows.</summary>
+    /// <returns>The row's index, or the bitwise complement of the index at which it would be inserted.</returns>
     private int Find(RowPage<T> page, StoredRow<T> row)
     {
         var low = page.IsInner ? 1 : 0;
@@ -178,23 +229,29 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         while (low <= high)
         {
             var middle = (low + high) / 2;
-            var sign = Compare(page.Rows[middle], row);
-            if (sign == 0)
+            var comparison = Compare(page.Rows[middle], row);
+            if (comparison == 0)
             {
                 return middle;
             }
 
-            (low, high) = sign < 0 ? (middle + 1, high) : (low, middle - 1);
+            if (comparison < 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
 
         return ~low;
     }
 
-    private IEnumerable<StoredRow<T>> Scan(RowPage<T> page, StoredRow<T>? bound, bool isBack)
+    private IEnumerable<StoredRow<T>> Scan(RowPage<T> page, StoredRow<T>? bound, bool isReverse)
     {
-        var found = bound is not null ? Find(page, bound) : isBack ? ~page.Rows.Count : 0;
-        var index = found >= 0 ? found - (isBack && !page.IsInner ? 1 : 0) : ~found - (isBack || page.IsInner ? 1 : 0);
-        for (; index >= 0 && index < page.Rows.Count; index += isBack ? -1 : 1, bound = null)
+        var step = isReverse ? -1 : 1;
+        for (var index = FindScanStart(page, bound, isReverse); index >= 0 && index < page.Rows.Count; index += step)
         {
             if (!page.IsInner)
             {
@@ -202,18 +259,47 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
                 continue;
             }
 
-            foreach (var row in Scan(PageOf(page.Rows[index].Count, CachesAll || !(_pages?.Count >= MaxScannedPages)), bound, isBack))
+            var isCacheFull = _pages is { Count: >= MaxScannedPages };
+            var child = PageOf(page.Rows[index].Count, caches: CachesAll || !isCacheFull);
+            foreach (var row in Scan(child, bound, isReverse))
             {
                 yield return row;
             }
+
+            // Only the first child can have rows on both sides of the bound.
+            bound = null;
         }
+    }
+
+    private int FindScanStart(RowPage<T> page, StoredRow<T>? bound, bool isReverse)
+    {
+        if (bound is null)
+        {
+            return isReverse ? page.Rows.Count - 1 : 0;
+        }
+
+        var index = Find(page, bound);
+        if (page.IsInner)
+        {
+            // The child whose range includes the bound.
+            return index >= 0 ? index : ~index - 1;
+        }
+
+        var firstNotBelowBound = index >= 0 ? index : ~index;
+        return isReverse ? firstNotBelowBound - 1 : firstNotBelowBound;
+    }
+
+    private void CachePage(RowPage<T> page)
+    {
+        _pages ??= [];
+        _pages[page.Id] = page;
     }
 
     private void Touch(RowPage<T> page)
     {
-        if (!page.IsChanged && page.Id != 0)
+        if (!page.IsChanged && page.Id != RootId)
         {
-            (_pages ??= [])[page.Id] = page;
+            CachePage(page);
         }
 
         page.IsChanged = true;
@@ -226,7 +312,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             page = Read(id) ?? throw RelationStore.MissingRow();
             if (caches)
             {
-                (_pages ??= [])[id] = page;
+                CachePage(page);
             }
         }
 

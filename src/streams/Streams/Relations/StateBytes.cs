@@ -7,46 +7,52 @@ namespace Milena.Streams;
 internal static class StateBytes
 {
     private const int MaxNumberBytes = 10;
+    private const int PayloadMask = 0x7F;
+    private const int ContinuationBit = 0x80;
 
-    public static void WriteNumber(ArrayBufferWriter<byte> to, long number)
+    public static void WriteNumber(ArrayBufferWriter<byte> destination, long number)
     {
         var length = 0;
-        var span = to.GetSpan(MaxNumberBytes);
-        var rest = (ulong)((number << 1) ^ (number >> 63));
-        for (; rest > 0x7F; rest >>= 7)
+        var span = destination.GetSpan(MaxNumberBytes);
+        var zigzag = (ulong)((number << 1) ^ (number >> 63));
+        while (zigzag > PayloadMask)
         {
-            span[length++] = (byte)(rest | 0x80);
+            span[length++] = (byte)(zigzag | ContinuationBit);
+            zigzag >>= 7;
         }
 
-        span[length] = (byte)rest;
-        to.Advance(length + 1);
+        span[length] = (byte)zigzag;
+        destination.Advance(length + 1);
     }
 
-    public static void WriteBytes(ArrayBufferWriter<byte> to, ReadOnlySpan<byte> bytes)
+    public static void WriteBytes(ArrayBufferWriter<byte> destination, ReadOnlySpan<byte> bytes)
     {
-        WriteNumber(to, bytes.Length);
-        to.Write(bytes);
+        WriteNumber(destination, bytes.Length);
+        destination.Write(bytes);
     }
 
-    public static long ReadNumber(ref ReadOnlySpan<byte> from)
+    public static long ReadNumber(ref ReadOnlySpan<byte> source)
     {
-        var bits = 0UL;
+        var zigzag = 0UL;
         var length = 0;
+        byte current;
         do
         {
-            bits |= (ulong)(from[length] & 0x7F) << (7 * length);
+            current = source[length];
+            zigzag |= (ulong)(current & PayloadMask) << (7 * length);
+            length++;
         }
-        while (from[length++] > 0x7F);
+        while ((current & ContinuationBit) != 0);
 
-        from = from[length..];
-        return (long)(bits >> 1) ^ -(long)(bits & 1);
+        source = source[length..];
+        return (long)(zigzag >> 1) ^ -(long)(zigzag & 1);
     }
 
-    public static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> from)
+    public static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> source)
     {
-        var length = (int)ReadNumber(ref from);
-        var bytes = from[..length];
-        from = from[length..];
+        var length = (int)ReadNumber(ref source);
+        var bytes = source[..length];
+        source = source[length..];
         return bytes;
     }
 }

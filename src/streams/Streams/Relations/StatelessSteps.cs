@@ -31,7 +31,8 @@ internal sealed class RepeatRows<T>(RowOutput<T> output, Func<T, long> copies) :
 {
     public override void Change(T row, long count)
     {
-        if (copies(row) is > 0 and var times)
+        var times = copies(row);
+        if (times > 0)
         {
             Output.Change(row, checked(count * times));
         }
@@ -56,7 +57,12 @@ internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(ou
 
     private void Follow()
     {
-        var lowestMs = _inputs.Count == 0 ? long.MinValue : _inputs.Min(input => input.WatermarkMs);
+        if (_inputs.Count == 0)
+        {
+            return;
+        }
+
+        var lowestMs = _inputs.Min(input => input.WatermarkMs);
         if (lowestMs > _watermarkMs)
         {
             _watermarkMs = lowestMs;

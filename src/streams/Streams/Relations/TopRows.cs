@@ -31,16 +31,20 @@ internal sealed class TopRows<T, TResult>(
     {
         var tree = new RowTree<T>(Store, prefix, 0, _rows, rule.Order) { CachesAll = true };
         var emitted = Rank(tree, out var isFull);
-        return new Group(tree, emitted, isFull && emitted.Count > 0 ? emitted[^1].Row : null);
+        var lastRow = isFull && emitted.Count > 0 ? emitted[^1].Row : null;
+        return new Group(tree, emitted, lastRow);
     }
 
     protected override void Apply(Group group, T row, long count)
     {
-        if (!isAppendOnly || group.Last is not { } last || rule.Order.Compare(row, group.Tree.RowOf(last)) <= 0)
+        // Without removals, a row that sorts after a full result can never enter it.
+        if (isAppendOnly && group.Last is { } last && rule.Order.Compare(row, group.Tree.RowOf(last)) > 0)
         {
-            group.Tree.Add(row, count);
-            group.IsChanged = true;
+            return;
         }
+
+        group.Tree.Add(row, count);
+        group.IsChanged = true;
     }
 
     protected override void Save(Group group)
@@ -55,26 +59,30 @@ internal sealed class TopRows<T, TResult>(
         EmitDifference(tree, group.Emitted, current);
         if (isAppendOnly && isFull)
         {
-            foreach (var surplus in current.Count == 0 ? [.. tree.From()] : tree.From(current[^1].Row).Skip(1).ToList())
+            var rowsBeyondLimit = current.Count == 0 ? tree.From() : tree.From(current[^1].Row).Skip(1);
+            foreach (var row in rowsBeyondLimit.ToList())
             {
-                tree.Remove(surplus);
+                tree.Remove(row);
             }
         }
 
         tree.Save();
     }
 
-    /// <param name="isFull">Whether a row behind them would be left out.</param>
+    /// <param name="isFull">Whether the limit is reached, so that a row that sorts after the result is left out.</param>
     private List<Ranked> Rank(RowTree<T> tree, out bool isFull)
     {
         var ranked = new List<Ranked>();
-        var before = 0L;
+        var precedingRows = 0L;
         var rank = 0L;
         foreach (var row in tree.From())
         {
-            if (rule.Ranking == Ranking.RowNumber || ranked.Count == 0 || rule.Order.Compare(tree.RowOf(ranked[^1].Row), tree.RowOf(row)) != 0)
+            var sharesPreviousRank = rule.Ranking != Ranking.RowNumber
+                && ranked.Count > 0
+                && rule.Order.Compare(tree.RowOf(ranked[^1].Row), tree.RowOf(row)) == 0;
+            if (!sharesPreviousRank)
             {
-                rank = rule.Ranking == Ranking.DenseRank ? rank + 1 : before + 1;
+                rank = rule.Ranking == Ranking.DenseRank ? rank + 1 : precedingRows + 1;
             }
 
             if (rank > rule.Limit)
@@ -82,17 +90,28 @@ internal sealed class TopRows<T, TResult>(
                 break;
             }
 
-            var copies = rule.Ranking == Ranking.RowNumber ? Math.Min(row.Count, rule.Limit - before) : row.Count;
-            var numbersCopies = rule is { ShowsRanks: true, Ranking: Ranking.RowNumber };
-            for (var copy = 0L; copy < (numbersCopies ? copies : 1); copy++)
+            var copies = rule.Ranking == Ranking.RowNumber ? Math.Min(row.Count, rule.Limit - precedingRows) : row.Count;
+            if (!rule.ShowsRanks)
             {
-                ranked.Add(new Ranked(row, rule.ShowsRanks ? rank + copy : 0, numbersCopies ? 1 : copies));
+                ranked.Add(new Ranked(row, Rank: 0, copies));
+            }
+            else if (rule.Ranking == Ranking.RowNumber)
+            {
+                for (var copy = 0L; copy < copies; copy++)
+                {
+                    ranked.Add(new Ranked(row, rank + copy, Count: 1));
+                }
+            }
+            else
+            {
+                ranked.Add(new Ranked(row, rank, copies));
             }
 
-            before += row.Count;
+            precedingRows += row.Count;
         }
 
-        isFull = (rule.Ranking == Ranking.DenseRank ? rank : before) >= rule.Limit;
+        var usedRanks = rule.Ranking == Ranking.DenseRank ? rank : precedingRows;
+        isFull = usedRanks >= rule.Limit;
         return ranked;
     }
 
@@ -100,12 +119,25 @@ internal sealed class TopRows<T, TResult>(
     private void EmitDifference(RowTree<T> tree, List<Ranked> old, List<Ranked> current)
     {
         _added.Clear();
-        for (int i = 0, j = 0; i < old.Count || j < current.Count;)
+        var oldIndex = 0;
+        var currentIndex = 0;
+        while (oldIndex < old.Count || currentIndex < current.Count)
         {
-            var sign = i == old.Count ? 1 : j == current.Count ? -1 : tree.Compare(old[i].Row, current[j].Row);
-            sign = sign == 0 ? old[i].Rank.CompareTo(current[j].Rank) : sign;
-            var change = sign <= 0 ? old[i] : current[j];
-            var count = (sign >= 0 ? current[j++].Count : 0) - (sign <= 0 ? old[i++].Count : 0);
+            var comparison = CompareNextEntries();
+            var change = comparison <= 0 ? old[oldIndex] : current[currentIndex];
+            var count = 0L;
+            if (comparison >= 0)
+            {
+                count += current[currentIndex].Count;
+                currentIndex++;
+            }
+
+            if (comparison <= 0)
+            {
+                count -= old[oldIndex].Count;
+                oldIndex++;
+            }
+
             if (count < 0)
             {
                 Output.Change(select(tree.RowOf(change.Row), change.Rank), count);
@@ -119,6 +151,23 @@ internal sealed class TopRows<T, TResult>(
         foreach (var change in _added)
         {
             Output.Change(select(tree.RowOf(change.Row), change.Rank), change.Count);
+        }
+
+        // Negative if the old list's entry comes first. An exhausted list comes last.
+        int CompareNextEntries()
+        {
+            if (oldIndex == old.Count)
+            {
+                return 1;
+            }
+
+            if (currentIndex == current.Count)
+            {
+                return -1;
+            }
+
+            var byRow = tree.Compare(old[oldIndex].Row, current[currentIndex].Row);
+            return byRow != 0 ? byRow : old[oldIndex].Rank.CompareTo(current[currentIndex].Rank);
         }
     }
 

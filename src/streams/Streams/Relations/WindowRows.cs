@@ -27,65 +27,99 @@ internal sealed class WindowRows<T, TValue, TResult>(
     protected override void Save(Group group)
     {
         group.Changed.Sort(group.Tree.Compare);
-        for (var next = 0; next < group.Changed.Count;)
+        var next = 0;
+        while (next < group.Changed.Count)
         {
             next = Recompute(group.Tree, group.Changed, next);
         }
 
-        if (window.TimeMs is { } timeMs
-            && group.Tree.From().TakeWhile(row => timeMs(group.Tree.RowOf(row)) < WatermarkMs).LastOrDefault() is { } last)
+        if (window.TimeMs is { } timeMs)
         {
-            // Later changes sort behind that row, so they reach no further back than it does.
-            var (needed, _, previous) = ReachBack(group.Tree, last);
-            group.Tree.Before(previous ?? needed.FirstOrDefault() ?? last).ToList().ForEach(group.Tree.Remove);
+            RemoveExpiredRows(group.Tree, timeMs);
         }
 
         group.Tree.Save();
     }
 
-    /// <summary>Computes the values around one changed row, and around the following ones as far as their surroundings touch.</summary>
-    /// <returns>The index of the first changed row that is left.</returns>
+    /// <summary>Removes the rows that no future change can affect or need.</summary>
+    private void RemoveExpiredRows(RowTree<T> tree, Func<T, long> timeMs)
+    {
+        var lastBeforeWatermark = tree.From().TakeWhile(row => timeMs(tree.RowOf(row)) < WatermarkMs).LastOrDefault();
+        if (lastBeforeWatermark is null)
+        {
+            return;
+        }
+
+        // Later changes sort after that row, so their frames reach no further back than its frame does.
+        var (needed, _, previous) = ReachBack(tree, lastBeforeWatermark);
+        var firstToKeep = previous ?? needed.FirstOrDefault() ?? lastBeforeWatermark;
+        foreach (var row in tree.Before(firstToKeep).ToList())
+        {
+            tree.Remove(row);
+        }
+    }
+
+    /// <summary>Recomputes the rows that one change affects, and those of the next changes while the ranges touch.</summary>
+    /// <returns>The index of the first changed row that is not handled yet.</returns>
     private int Recompute(RowTree<T> tree, List<StoredRow<T>> changed, int next)
     {
-        var (slice, first, previous) = ReachBack(tree, changed[next]);
-        var end = slice.Count;
+        var (slice, affectedStart, previous) = ReachBack(tree, changed[next]);
+        var affectedEnd = slice.Count;
         var lastChanged = changed[next];
         var distance = 1L;
-        using var later = tree.From(changed[next]).GetEnumerator();
-        var hasMore = later.MoveNext();
-        for (; hasMore; hasMore = later.MoveNext())
+        using var laterRows = tree.From(changed[next]).GetEnumerator();
+        var hasMore = laterRows.MoveNext();
+
+        // Collect the later rows that are affected: changed rows, and rows whose frame includes a changed one.
+        for (; hasMore; hasMore = laterRows.MoveNext())
         {
-            var row = later.Current;
+            var row = laterRows.Current;
             var isChanged = false;
-            for (; next < changed.Count && tree.Compare(changed[next], row) is <= 0 and var sign; next++)
+            for (; next < changed.Count; next++)
             {
+                var comparison = tree.Compare(changed[next], row);
+                if (comparison > 0)
+                {
+                    break;
+                }
+
                 lastChanged = changed[next];
                 distance = 1;
-                isChanged = sign == 0;
+                isChanged = comparison == 0;
             }
 
-            if (!isChanged && !window.IsCumulative && window.Preceding?.Invoke(tree.RowOf(row), tree.RowOf(lastChanged), distance) != true)
+            var isAffected = isChanged || window.IsCumulative || Reaches(window.Preceding, tree, row, lastChanged, distance);
+            if (!isAffected)
             {
                 break;
             }
 
-            distance += isChanged ? 0 : row.Count;
+            if (!isChanged)
+            {
+                distance += row.Count;
+            }
+
             slice.Add(row);
-            end++;
+            affectedEnd++;
         }
 
-        next = hasMore ? next : changed.Count;
+        if (!hasMore)
+        {
+            next = changed.Count;
+        }
+
+        // Add the rows in the frame of the last affected row. They are only input to the computation.
         distance = 1;
-        while (hasMore && end > first && Reaches(window.Following, tree, slice[end - 1], later.Current, distance))
+        while (hasMore && affectedEnd > affectedStart && Reaches(window.Following, tree, slice[affectedEnd - 1], laterRows.Current, distance))
         {
-            distance += later.Current.Count;
-            slice.Add(later.Current);
-            hasMore = later.MoveNext();
+            distance += laterRows.Current.Count;
+            slice.Add(laterRows.Current);
+            hasMore = laterRows.MoveNext();
         }
 
-        if (end > first)
+        if (affectedEnd > affectedStart)
         {
-            Update(tree, slice, first..end, previous);
+            Update(tree, slice, affectedStart..affectedEnd, previous);
         }
 
         return next;
@@ -98,22 +132,27 @@ internal sealed class WindowRows<T, TValue, TResult>(
         var slice = new List<StoredRow<T>>();
         using var earlier = tree.Before(changed).GetEnumerator();
         var hasMore = earlier.MoveNext();
-        for (var distance = 1L; hasMore && Reaches(window.Following, tree, earlier.Current, changed, distance); hasMore = earlier.MoveNext())
+        var distance = 1L;
+        while (hasMore && Reaches(window.Following, tree, earlier.Current, changed, distance))
         {
             distance += earlier.Current.Count;
             slice.Add(earlier.Current);
+            hasMore = earlier.MoveNext();
         }
 
-        var affected = slice.Count;
-        var first = slice.Count == 0 ? changed : slice[^1];
-        for (var distance = 1L; hasMore && Reaches(window.Preceding, tree, first, earlier.Current, distance); hasMore = earlier.MoveNext())
+        var affectedCount = slice.Count;
+        var firstAffected = slice.Count == 0 ? changed : slice[^1];
+        distance = 1;
+        while (hasMore && Reaches(window.Preceding, tree, firstAffected, earlier.Current, distance))
         {
             distance += earlier.Current.Count;
             slice.Add(earlier.Current);
+            hasMore = earlier.MoveNext();
         }
 
         slice.Reverse();
-        return (slice, slice.Count - affected, hasMore && window.IsCumulative ? earlier.Current : null);
+        var previous = hasMore && window.IsCumulative ? earlier.Current : null;
+        return (slice, slice.Count - affectedCount, previous);
     }
 
     private static bool Reaches(RowReach<T>? reach, RowTree<T> tree, StoredRow<T> row, StoredRow<T> other, long distance) =>
@@ -127,14 +166,15 @@ internal sealed class WindowRows<T, TValue, TResult>(
             copies.AddRange(Enumerable.Repeat(tree.RowOf(row), checked((int)row.Count)));
         }
 
-        var values = window.Compute(copies, previous is null ? default : ValuesOf(previous.Emitted)[^1]);
-        var copy = (int)slice[..affected.Start].Sum(row => row.Count);
+        var previousValue = previous is null ? default : ValuesOf(previous.Emitted)[^1];
+        var values = window.Compute(copies, previousValue);
+        var valueIndex = (int)slice[..affected.Start].Sum(row => row.Count);
         foreach (var row in slice[affected])
         {
             _emitted.ResetWrittenCount();
             for (var i = 0; i < row.Count; i++)
             {
-                using var bytes = _values.Write(values[copy + i]);
+                using var bytes = _values.Write(values[valueIndex + i]);
                 StateBytes.WriteBytes(_emitted, bytes.Span);
             }
 
@@ -145,11 +185,11 @@ internal sealed class WindowRows<T, TValue, TResult>(
                 tree.Touch(row);
                 for (var i = 0; i < row.Count; i++)
                 {
-                    Output.Change(select(tree.RowOf(row), values[copy + i]), 1);
+                    Output.Change(select(tree.RowOf(row), values[valueIndex + i]), 1);
                 }
             }
 
-            copy += (int)row.Count;
+            valueIndex += (int)row.Count;
         }
     }
 

@@ -62,10 +62,15 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open transactions are aborted
     /// without waiting for their timeout.
     /// </summary>
-    public ProducerOptions ProducerOf(int thread) =>
-        options.ExactlyOnce
-            ? options.Producer with { TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}" }
-            : options.Producer;
+    public ProducerOptions ProducerOf(int thread)
+    {
+        if (!options.ExactlyOnce)
+        {
+            return options.Producer;
+        }
+
+        return options.Producer with { TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}" };
+    }
 
     /// <summary>Whether a subtopology has stores with changelog topics.</summary>
     public bool HasState(Subtopology subtopology) => subtopology.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });

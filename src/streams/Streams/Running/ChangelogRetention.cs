@@ -12,9 +12,21 @@ internal static partial class ChangelogRetention
     private static readonly KeyValuePair<string, string>[] Unlimited = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
 
     /// <summary>The settings of a store's changelog topic. If a name occurs twice, the later value applies.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> SettingsOf(StoreDefinition store) => store.Retention is null
-        ? [new("cleanup.policy", "compact"), .. store.TopicSettings]
-        : [new("cleanup.policy", "compact,delete"), new("message.timestamp.type", "CreateTime"), .. Unlimited, .. store.TopicSettings];
+    public static IEnumerable<KeyValuePair<string, string>> SettingsOf(StoreDefinition store)
+    {
+        if (store.Retention is null)
+        {
+            return [new("cleanup.policy", "compact"), .. store.TopicSettings];
+        }
+
+        return
+        [
+            new("cleanup.policy", "compact,delete"),
+            new("message.timestamp.type", "CreateTime"),
+            .. Unlimited,
+            .. store.TopicSettings,
+        ];
+    }
 
     /// <summary>Removes the retention limits from topics that an earlier version or Kafka Streams created. A rejection is logged.</summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
@@ -27,20 +39,30 @@ internal static partial class ChangelogRetention
             return;
         }
 
-        var found = await setup.Client.Admin.DescribeConfigsAsync(stores.Keys, cancellation: cancellation);
+        var described = await setup.Client.Admin.DescribeConfigsAsync(stores.Keys, cancellation: cancellation);
         var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
-        foreach (var (topic, settings) in found.Values)
+        foreach (var (topic, settings) in described.Values)
         {
-            var limits = Unlimited.Where(pair => !stores[topic].TopicSettings.ContainsKey(pair.Key)
-                && settings.GetValueOrDefault(pair.Key)?.Value != pair.Value);
-            if (limits.Select(limit => ConfigChange.Set(limit.Key, limit.Value)).ToList() is { Count: > 0 } lifted)
+            // A limit that the application has set for the store stays.
+            var topicChanges = Unlimited
+                .Where(setting => !stores[topic].TopicSettings.ContainsKey(setting.Key))
+                .Where(setting => settings.GetValueOrDefault(setting.Key)?.Value != setting.Value)
+                .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
+                .ToList();
+            if (topicChanges.Count > 0)
             {
-                changes[topic] = lifted;
+                changes[topic] = topicChanges;
             }
         }
 
-        var altered = changes.Count > 0 ? await setup.Client.Admin.AlterConfigsAsync(changes, cancellation: cancellation) : null;
-        foreach (var (topic, error) in found.Errors.Concat(altered?.Errors.ToList() ?? []))
+        var errors = described.Errors.ToList();
+        if (changes.Count > 0)
+        {
+            var altered = await setup.Client.Admin.AlterConfigsAsync(changes, cancellation: cancellation);
+            errors.AddRange(altered.Errors);
+        }
+
+        foreach (var (topic, error) in errors)
         {
             if (error.IsRetriable)
             {

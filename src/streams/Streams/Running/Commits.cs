@@ -61,9 +61,10 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <returns>False if some have not ended in time.</returns>
     protected async Task<bool> EndCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
     {
-        bool AreUnfinished() => tasks.Exists(running => running.Task.Context.Calls.AreUnfinished);
+        bool HasUnfinishedCalls() => tasks.Exists(running => running.Task.Context.Calls.AreUnfinished);
         var time = setup.Options.Time;
-        for (var since = time.GetTimestamp(); time.GetElapsedTime(since) <= timeout; await Task.Delay(PollInterval, time))
+        var startedAt = time.GetTimestamp();
+        while (time.GetElapsedTime(startedAt) <= timeout)
         {
             foreach (var running in tasks.Where(running => running.Task.Context.Calls.AreUnfinished))
             {
@@ -72,14 +73,16 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
                 await EnsureCapacityAsync(running);
             }
 
-            if (!AreUnfinished())
+            if (!HasUnfinishedCalls())
             {
                 tasks.ForEach(running => running.Task.EmitHeldUpdates());
-                if (!AreUnfinished())
+                if (!HasUnfinishedCalls())
                 {
                     return true;
                 }
             }
+
+            await Task.Delay(PollInterval, time);
         }
 
         return false;

@@ -11,11 +11,11 @@ internal static class ConsumerReadExtensions
     public static async Task<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync<TKey, TValue>(
         this Consumer<TKey, TValue> consumer, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        ending.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            return await consumer.NextBatchAsync(ending.Token);
+            return await consumer.NextBatchAsync(deadline.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

@@ -23,8 +23,15 @@ internal sealed class EarliestTimes
             return;
         }
 
-        while (_entries is [.., var last] && (last.TimeMs >= timeMs || last.LastOffset / BlockRecords == offset / BlockRecords))
+        while (_entries.Count > 0)
         {
+            var last = _entries[^1];
+            var isSameBlock = last.LastOffset / BlockRecords == offset / BlockRecords;
+            if (last.TimeMs < timeMs && !isSameBlock)
+            {
+                break;
+            }
+
             timeMs = Math.Min(timeMs, last.TimeMs);
             _entries.RemoveAt(_entries.Count - 1);
         }

@@ -18,7 +18,7 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
             return true;
         }
 
-        var mayGoOn = true;
+        var mayProceed = true;
         foreach (var queue in task.Queues)
         {
             if (queue.Count > 0)
@@ -31,16 +31,16 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
             else if (lag(queue.Partition) != 0)
             {
                 _since.Remove(queue.Partition);
-                mayGoOn = false;
+                mayProceed = false;
             }
             else if (maxIdle > TimeSpan.Zero)
             {
                 // Start the timer even if the task already waits for another partition, so that the waits run concurrently.
                 _since.TryAdd(queue.Partition, time.GetTimestamp());
-                mayGoOn &= time.GetElapsedTime(_since[queue.Partition]) >= maxIdle;
+                mayProceed &= time.GetElapsedTime(_since[queue.Partition]) >= maxIdle;
             }
         }
 
-        return mayGoOn;
+        return mayProceed;
     }
 }

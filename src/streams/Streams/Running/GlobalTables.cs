@@ -13,13 +13,13 @@ internal sealed class GlobalTables(ApplicationSetup setup)
     public IReadOnlyDictionary<string, IStateStore> Stores => _task?.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value) ?? [];
 
     /// <summary>Reads the topics from their beginning, and continues until it is cancelled.</summary>
-    /// <param name="complete">Completed when all is read that was there at the start.</param>
-    public async Task RunAsync(TaskCompletionSource complete, CancellationToken stopping)
+    /// <param name="caughtUp">Completed when all is read that was there at the start.</param>
+    public async Task RunAsync(TaskCompletionSource caughtUp, CancellationToken stopping)
     {
         var nodes = setup.GlobalSubtopologies.SelectMany(subtopology => subtopology.Nodes).ToList();
         if (nodes.Count == 0)
         {
-            complete.TrySetResult();
+            caughtUp.TrySetResult();
             return;
         }
 
@@ -29,48 +29,66 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         _task = new StreamTask(setup.Topology, nodes, context, errors);
         _task.Open();
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
-        var names = nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Distinct().ToList();
-        var topics = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: stopping);
-        topics.ThrowIfFailed();
-        var partitions = topics.Values.SelectMany(
-            topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition))).ToList();
-        var ends = await consumer.EndOffsetsAsync(partitions, stopping);
-        var starts = await consumer.BeginningOffsetsAsync(partitions, stopping);
+        var topicNames = nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Distinct().ToList();
+        var partitions = await ListPartitionsAsync(topicNames, stopping);
+        var endOffsets = await consumer.EndOffsetsAsync(partitions, stopping);
+        var startOffsets = await consumer.BeginningOffsetsAsync(partitions, stopping);
         // Subscribe instead of assigning, so that partitions that are added later are read too.
-        consumer.Subscribe(names);
-        var left = partitions.Where(partition => starts[partition] < ends[partition]).ToHashSet();
+        consumer.Subscribe(topicNames);
+        var lagging = partitions.Where(partition => startOffsets[partition] < endOffsets[partition]).ToHashSet();
         while (true)
         {
-            if (left.Count > 0)
+            if (lagging.Count > 0)
             {
-                left.ExceptWith(
-                    consumer.Assignment.Where(partition => left.Contains(partition) && consumer.Position(partition) >= ends[partition]).ToList());
+                var finished = consumer.Assignment
+                    .Where(partition => lagging.Contains(partition) && consumer.Position(partition) >= endOffsets[partition])
+                    .ToList();
+                lagging.ExceptWith(finished);
             }
 
-            if (left.Count == 0)
+            IReadOnlyList<ConsumedRecord<byte[], byte[]>> records;
+            if (lagging.Count == 0)
             {
-                complete.TrySetResult();
+                caughtUp.TrySetResult();
+                records = await consumer.NextBatchAsync(stopping);
+            }
+            else
+            {
+                records = await consumer.NextBatchAsync(Timeout, stopping);
             }
 
-            var records = left.Count > 0 ? await consumer.NextBatchAsync(Timeout, stopping) : await consumer.NextBatchAsync(stopping);
-            foreach (var record in records)
-            {
-                if (!_task.Partitions.Contains(record.TopicPartition))
-                {
-                    _task.Read(record.TopicPartition);
-                }
+            ApplyRecords(_task, records);
+        }
+    }
 
-                _task.Add(record);
+    private async Task<List<TopicPartition>> ListPartitionsAsync(List<string> topicNames, CancellationToken stopping)
+    {
+        var topics = await setup.Client.Admin.DescribeTopicsAsync(topicNames, cancellation: stopping);
+        topics.ThrowIfFailed();
+        return topics.Values
+            .SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)))
+            .ToList();
+    }
+
+    private void ApplyRecords(StreamTask task, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records)
+    {
+        foreach (var record in records)
+        {
+            if (!task.Partitions.Contains(record.TopicPartition))
+            {
+                task.Read(record.TopicPartition);
             }
 
-            while (_task.Process())
-            {
-            }
+            task.Add(record);
+        }
 
-            if (records.Count > 0)
-            {
-                setup.Changed.Notify();
-            }
+        while (task.Process())
+        {
+        }
+
+        if (records.Count > 0)
+        {
+            setup.Changed.Notify();
         }
     }
 

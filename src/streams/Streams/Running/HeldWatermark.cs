@@ -1,10 +1,11 @@
 namespace Milena.Streams;
 
-/// <summary>A watermark that has held windows open for a while.</summary>
+/// <summary>A watermark that was behind its task's stream time both before and after the idle interval.</summary>
 /// <param name="LatestMs">
-/// The task's time before that while. An idle writer counts only as having reached this time, because newer input may have arrived for it too.
+/// The task's stream time before the interval. An idle writer counts only as having reached this time, because newer
+/// input may have arrived for it too.
 /// </param>
-/// <param name="DoneOffset">How far the task is now.</param>
+/// <param name="DoneOffset">The offset up to which the task has processed the partition after the interval.</param>
 internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long DoneOffset)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(300);
@@ -14,14 +15,19 @@ internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long Do
     public static async Task<List<HeldWatermark>> NextAsync(
         Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
     {
-        var before = watermarks().Select(watermark => (Watermark: watermark, watermark.Held)).ToList();
-        await Task.Delay(options.MaxTaskIdle > Interval ? options.MaxTaskIdle : Interval, options.Time, stopping);
-        return
-        [
-            .. from entry in before
-               let now = entry.Watermark.Held
-               where entry.Held is not null && now is not null
-               select new HeldWatermark(entry.Watermark, entry.Held.LatestMs, now.DoneOffset),
-        ];
+        var snapshot = watermarks().Select(watermark => (Watermark: watermark, watermark.Held)).ToList();
+        var idleInterval = options.MaxTaskIdle > Interval ? options.MaxTaskIdle : Interval;
+        await Task.Delay(idleInterval, options.Time, stopping);
+
+        var stalled = new List<HeldWatermark>();
+        foreach (var (watermark, before) in snapshot)
+        {
+            if (before is not null && watermark.Held is { } after)
+            {
+                stalled.Add(new HeldWatermark(watermark, before.LatestMs, after.DoneOffset));
+            }
+        }
+
+        return stalled;
     }
 }

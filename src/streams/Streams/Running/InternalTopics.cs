@@ -31,7 +31,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// </exception>
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        var partitions = await FindSourcesAsync(waits: _read.Count == 0, cancellation);
+        var partitions = await FindSourcesAsync(waitsForMissing: _read.Count == 0, cancellation);
         setup.CheckSources(partitions.Keys);
         await AdaptAsync(partitions, cancellation);
     }
@@ -39,38 +39,49 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// <summary>Called before tasks are assigned, so that each task's changelog partitions exist.</summary>
     /// <param name="topics">The partition counts of the existing topics.</param>
     /// <exception cref="StreamsException">As <see cref="PrepareAsync"/>.</exception>
-    public Task FollowAsync(IReadOnlyDictionary<string, int> topics, CancellationToken cancellation) =>
-        topics.All(topic => _read.GetValueOrDefault(topic.Key) == topic.Value) ? Task.CompletedTask : AdaptAsync(topics, cancellation);
+    public Task FollowAsync(IReadOnlyDictionary<string, int> topics, CancellationToken cancellation)
+    {
+        var isUnchanged = topics.All(topic => _read.GetValueOrDefault(topic.Key) == topic.Value);
+        return isUnchanged ? Task.CompletedTask : AdaptAsync(topics, cancellation);
+    }
 
     public void Dispose() => _mutex.Dispose();
 
+    /// <param name="settings">If a name occurs twice, the later value applies.</param>
     private static NewTopic Topic(string name, int partitions, int? replicas, params IEnumerable<KeyValuePair<string, string>> settings) =>
         new(name, partitions, replicas) { Configs = settings.Reverse().DistinctBy(setting => setting.Key).ToDictionary() };
 
-    private async Task AdaptAsync(IReadOnlyDictionary<string, int> read, CancellationToken cancellation)
+    private async Task AdaptAsync(IReadOnlyDictionary<string, int> sourcePartitions, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try
         {
-            var partitions = read.ToDictionary();
-            var there = await CountOwnAsync(cancellation);
-            CountRepartitioned(partitions, there);
+            var partitions = sourcePartitions.ToDictionary();
+            var existing = await CountOwnAsync(cancellation);
+            CountRepartitioned(partitions, existing);
             CheckUnchanged(partitions);
             CheckCopartitioned(partitions);
-            var changelogs = setup.Subtopologies
-                .SelectMany(subtopology => ChangelogsOf(subtopology, partitions).Select(topic => (Subtopology: subtopology, Topic: topic))).ToList();
-            var growing =
-                changelogs.Where(changelog => there.TryGetValue(changelog.Topic.Name, out var count) && count != changelog.Topic.Partitions).ToList();
-            foreach (var (subtopology, topic) in growing)
+
+            var topics = setup.Topology.InternalTopics.Keys
+                .Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)]))
+                .ToList();
+            var resized = new List<NewTopic>();
+            foreach (var subtopology in setup.Subtopologies)
             {
-                await CheckMayGrowAsync(subtopology, topic, there[topic.Name], partitions, cancellation);
+                foreach (var changelog in ChangelogsOf(subtopology, partitions))
+                {
+                    topics.Add(changelog);
+                    if (existing.TryGetValue(changelog.Name, out var count) && count != changelog.Partitions)
+                    {
+                        await CheckMayGrowAsync(subtopology, changelog, count, partitions, cancellation);
+                        resized.Add(changelog);
+                    }
+                }
             }
 
-            var topics = setup.Topology.InternalTopics.Keys.Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)]))
-                .Concat(changelogs.Select(changelog => changelog.Topic)).ToList();
-            await CreateAsync([.. topics.Where(topic => !there.ContainsKey(topic.Name))], cancellation);
-            await GrowAsync([.. growing.Where(entry => there[entry.Topic.Name] < entry.Topic.Partitions).Select(entry => entry.Topic)], cancellation);
-            await ChangelogRetention.LiftAsync(setup, [.. there.Keys.Except(_own)], cancellation);
+            await CreateAsync([.. topics.Where(topic => !existing.ContainsKey(topic.Name))], cancellation);
+            await GrowAsync([.. resized.Where(topic => existing[topic.Name] < topic.Partitions)], cancellation);
+            await ChangelogRetention.LiftAsync(setup, [.. existing.Keys.Except(_own)], cancellation);
             _own.UnionWith(topics.Select(topic => topic.Name));
             // Remember the counts of deleted topics too, because a topic may be created again with another count.
             _read = partitions.Concat(_read.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
@@ -81,7 +92,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private async Task<Dictionary<string, int>> FindSourcesAsync(bool waits, CancellationToken cancellation)
+    private async Task<Dictionary<string, int>> FindSourcesAsync(bool waitsForMissing, CancellationToken cancellation)
     {
         var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
@@ -93,20 +104,10 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
                 throw error;
             }
 
-            if (found.Errors.Count == 0 || !waits)
+            if (found.Errors.Count == 0 || !waitsForMissing)
             {
                 var partitions = found.Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
-                foreach (var pattern in setup.Topology.Nodes.OfType<SourceDefinition>().Select(source => source.Pattern)
-                    .OfType<System.Text.RegularExpressions.Regex>())
-                {
-                    var names = (await setup.Client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
-                        .Where(name => setup.Names.Matches(pattern, name)).ToList();
-                    foreach (var (name, topic) in (await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values)
-                    {
-                        partitions[name] = topic.Partitions.Count;
-                    }
-                }
-
+                await AddPatternMatchesAsync(partitions, cancellation);
                 return partitions;
             }
 
@@ -119,56 +120,102 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
+    private async Task AddPatternMatchesAsync(Dictionary<string, int> partitions, CancellationToken cancellation)
+    {
+        foreach (var source in setup.Topology.Nodes.OfType<SourceDefinition>())
+        {
+            if (source.Pattern is not { } pattern)
+            {
+                continue;
+            }
+
+            var allTopics = await setup.Client.Admin.ListTopicsAsync(cancellation: cancellation);
+            var names = allTopics.Select(topic => topic.Name).Where(name => setup.Names.Matches(pattern, name)).ToList();
+            var described = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
+            foreach (var (name, topic) in described.Values)
+            {
+                partitions[name] = topic.Partitions.Count;
+            }
+        }
+    }
+
     /// <summary>The partition counts of the internal topics that exist.</summary>
     private async Task<Dictionary<string, int>> CountOwnAsync(CancellationToken cancellation)
     {
-        var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)
-            .Concat(setup.Topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false })
-                .Select(store => setup.Names.ChangelogOf(store.Name))).ToList();
-        return (await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values.ToDictionary(
-            topic => topic.Key, topic => topic.Value.Partitions.Count);
+        var changelogs = setup.Topology.Stores.Values
+            .Where(store => store is { IsLogged: true, IsGlobal: false })
+            .Select(store => setup.Names.ChangelogOf(store.Name));
+        var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.Of).Concat(changelogs).ToList();
+        var described = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
+        return described.Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
     }
 
     /// <summary>
     /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source topics. It keeps
     /// that count when they grow.
     /// </summary>
-    private void CountRepartitioned(Dictionary<string, int> partitions, Dictionary<string, int> there)
+    private void CountRepartitioned(Dictionary<string, int> partitions, Dictionary<string, int> existing)
     {
-        var open = setup.Topology.InternalTopics.Keys.ToHashSet();
+        var unresolved = setup.Topology.InternalTopics.Keys.ToHashSet();
         foreach (var topic in setup.Topology.InternalTopics.Keys)
         {
             var name = setup.Names.Of(topic);
             var wanted = setup.Topology.InternalTopics[topic];
-            var has = there.TryGetValue(name, out var count) || _read.TryGetValue(name, out count) ? count : (int?)null;
-            if (has is not null && wanted is not null && has != wanted)
+            var hasCount = existing.TryGetValue(name, out var count) || _read.TryGetValue(name, out count);
+            if (hasCount && wanted is not null && count != wanted)
             {
                 throw new StreamsException(
-                    $"The topic {name} has {has} partitions, and the application {setup.ApplicationId} now asks for {wanted}. {ResetAdvice}");
+                    $"The topic {name} has {count} partitions, and the application {setup.ApplicationId} now asks for {wanted}. {ResetAdvice}");
             }
 
-            if ((has ?? wanted) is { } known)
+            var fixedCount = hasCount ? count : wanted;
+            if (fixedCount is not null)
             {
-                partitions[name] = known;
-                open.Remove(topic);
+                partitions[name] = fixedCount.Value;
+                unresolved.Remove(topic);
             }
         }
 
-        while (open.Count > 0)
+        while (unresolved.Count > 0)
         {
-            var counted = open.Where(topic => WritersOf(topic).SelectMany(subtopology => subtopology.Sources.SelectMany(source => source.Topics))
-                .All(source => !open.Contains(source) || source == topic)).ToList();
-            foreach (var topic in counted.Count > 0 ? counted : [.. open])
+            var ready = unresolved.Where(topic => !HasUnresolvedInput(topic, unresolved)).ToList();
+            if (ready.Count == 0)
             {
-                var joined = setup.Topology.Copartitioned.Where(group => SourcesOf(group).Any(source => source.Topics.Contains(topic)))
-                    .SelectMany(SourcesOf)
-                    .SelectMany(source => source.Topics).Select(setup.Names.Of).Where(partitions.ContainsKey).ToList();
-                var writers = WritersOf(topic).SelectMany(subtopology => setup.TopicsOf(subtopology, partitions.Keys)).ToList();
-                partitions[setup.Names.Of(topic)] = (joined.Count > 0 ? joined : writers).Select(name => partitions[name]).DefaultIfEmpty(1).Max();
-                open.Remove(topic);
+                // The remaining topics depend on each other in a cycle.
+                ready = [.. unresolved];
+            }
+
+            foreach (var topic in ready)
+            {
+                partitions[setup.Names.Of(topic)] = DerivePartitionCount(topic, partitions);
+                unresolved.Remove(topic);
             }
         }
     }
+
+    private bool HasUnresolvedInput(string topic, HashSet<string> unresolved) => WritersOf(topic)
+        .SelectMany(subtopology => subtopology.Sources)
+        .SelectMany(source => source.Topics)
+        .Any(input => input != topic && unresolved.Contains(input));
+
+    private int DerivePartitionCount(string topic, Dictionary<string, int> partitions)
+    {
+        var joinedTopics = setup.Topology.Copartitioned
+            .Where(group => SourcesOf(group).Any(source => source.Topics.Contains(topic)))
+            .SelectMany(GetCopartitionedTopics)
+            .Where(partitions.ContainsKey)
+            .ToList();
+        if (joinedTopics.Count > 0)
+        {
+            return joinedTopics.Max(name => partitions[name]);
+        }
+
+        var inputTopics = WritersOf(topic).SelectMany(subtopology => setup.TopicsOf(subtopology, partitions.Keys));
+        return inputTopics.Select(name => partitions[name]).DefaultIfEmpty(1).Max();
+    }
+
+    private IEnumerable<string> GetCopartitionedTopics(IReadOnlySet<string> sourceNames) =>
+        SourcesOf(sourceNames).SelectMany(source => source.Topics).Select(setup.Names.Of);
 
     private IEnumerable<Subtopology> WritersOf(string topic) =>
         setup.Subtopologies.Where(subtopology => subtopology.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
@@ -180,16 +227,23 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     {
         foreach (var group in setup.Topology.Copartitioned)
         {
-            var topics = SourcesOf(group).SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct()
-                .Where(partitions.ContainsKey).ToList();
-            if (topics.Select(topic => partitions[topic]).Distinct().Count() > 1)
+            var topics = GetCopartitionedTopics(group).Distinct().Where(partitions.ContainsKey).ToList();
+            if (topics.Select(topic => partitions[topic]).Distinct().Count() <= 1)
             {
-                var isOld = setup.Topology.InternalTopics.Any(topic => topic.Value is null && topics.Contains(setup.Names.Of(topic.Key)));
-                throw new StreamsException(
-                    "Topics that are joined need equal numbers of partitions, "
-                        + $"and these have {string.Join(", ", topics.Select(topic => $"{topic}: {partitions[topic]}"))}. "
-                    + (isOld ? $"One of them has changed its number. {ResetAdvice}" : "Call Repartition on the stream before the join."));
+                continue;
             }
+
+            var counts = string.Join(", ", topics.Select(topic => $"{topic}: {partitions[topic]}"));
+            var problem = $"Topics that are joined need equal numbers of partitions, and these have {counts}.";
+            // A derived partition count matched the other topics when its topic was created.
+            var hasDerivedCount = setup.Topology.InternalTopics.Any(
+                topic => topic.Value is null && topics.Contains(setup.Names.Of(topic.Key)));
+            if (hasDerivedCount)
+            {
+                throw new StreamsException($"{problem} One of them has changed its number. {ResetAdvice}");
+            }
+
+            throw new StreamsException($"{problem} Call Repartition on the stream before the join.");
         }
     }
 
@@ -199,11 +253,16 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private IEnumerable<NewTopic> ChangelogsOf(Subtopology subtopology, Dictionary<string, int> partitions)
     {
-        var tasks = setup.TopicsOf(subtopology, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
-        foreach (var store in subtopology.Stores.Select(name => setup.Topology.Stores[name])
-            .Where(store => store is { IsLogged: true, IsGlobal: false } && tasks > 0))
+        var taskCount = setup.TopicsOf(subtopology, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
+        if (taskCount == 0)
         {
-            yield return Topic(setup.Names.ChangelogOf(store.Name), tasks, setup.Options.ReplicationFactor, ChangelogRetention.SettingsOf(store));
+            yield break;
+        }
+
+        var stores = subtopology.Stores.Select(name => setup.Topology.Stores[name]);
+        foreach (var store in stores.Where(store => store is { IsLogged: true, IsGlobal: false }))
+        {
+            yield return Topic(setup.Names.ChangelogOf(store.Name), taskCount, setup.Options.ReplicationFactor, ChangelogRetention.SettingsOf(store));
         }
     }
 
@@ -223,41 +282,45 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     /// <summary>A changelog may grow only for a topic that the application has not read yet, such as a new topic that matches a pattern.</summary>
     private async Task CheckMayGrowAsync(
-        Subtopology subtopology, NewTopic changelog, int count, Dictionary<string, int> partitions, CancellationToken cancellation)
+        Subtopology subtopology, NewTopic changelog, int existingCount, Dictionary<string, int> partitions, CancellationToken cancellation)
     {
-        if (changelog.Partitions < count)
+        if (changelog.Partitions < existingCount)
         {
             // A source topic with more partitions may have been deleted. That is ruled out only at the start and without patterns,
             // when all sources exist.
             if (_read.Count == 0 && subtopology.Sources.All(source => source.Pattern is null))
             {
-                throw HasChanged(string.Join(" or ", setup.TopicsOf(subtopology, partitions.Keys)), changelog.Partitions!.Value, count);
+                throw HasChanged(string.Join(" or ", setup.TopicsOf(subtopology, partitions.Keys)), changelog.Partitions!.Value, existingCount);
             }
 
             return;
         }
 
-        var committed = (await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation)).Keys.Select(partition => partition.Topic)
-            .ToHashSet();
-        if (setup.TopicsOf(subtopology, partitions.Keys).FirstOrDefault(topic => partitions[topic] > count
-            && (committed.Count == 0 || committed.Contains(topic) || _own.Contains(topic))) is { } grown)
+        var offsets = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation);
+        var committedTopics = offsets.Keys.Select(partition => partition.Topic).ToHashSet();
+        foreach (var topic in setup.TopicsOf(subtopology, partitions.Keys))
         {
-            throw HasChanged(grown, partitions[grown], count);
+            var mayHaveBeenRead = committedTopics.Count == 0 || committedTopics.Contains(topic) || _own.Contains(topic);
+            if (partitions[topic] > existingCount && mayHaveBeenRead)
+            {
+                throw HasChanged(topic, partitions[topic], existingCount);
+            }
         }
     }
 
-    private StreamsException HasChanged(string topic, int now, int before) => new(
-        $"The topic {topic} has {now} partitions, and the application {setup.ApplicationId} has state for {before}. "
+    private StreamsException HasChanged(string topic, int currentCount, int previousCount) => new(
+        $"The topic {topic} has {currentCount} partitions, and the application {setup.ApplicationId} has state for {previousCount}. "
             + $"Records of a key may come in another partition now than its state is in. {ResetAdvice}");
 
     private async Task CreateAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
         // Check with a validate-only create whether a missing topic was deleted. The controller knows a new topic even if a broker does not yet.
         var known = topics.Where(topic => _own.Contains(topic.Name)).ToList();
-        if ((await setup.Client.Admin.CreateTopicsAsync(known, validateOnly: true, cancellation)).Succeeded.FirstOrDefault() is { } gone)
+        var validation = await setup.Client.Admin.CreateTopicsAsync(known, validateOnly: true, cancellation);
+        if (validation.Succeeded.FirstOrDefault() is { } deletedTopic)
         {
             throw new StreamsException(
-                $"The topic {gone} of the application {setup.ApplicationId} was deleted while it ran, "
+                $"The topic {deletedTopic} of the application {setup.ApplicationId} was deleted while it ran, "
                     + $"with the state or the records in it. {ResetAdvice}");
         }
 

@@ -15,13 +15,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
 
-    /// <summary>
-    /// Null if no state is saved. Requires acks=all, because otherwise a changelog's end offset may not include all written records.
-    /// </summary>
-    private readonly StateFolder? _folder =
-        (setup.Options.StateDirectory ?? setup.Options.Disk?.Folder) is { } directory && setup.Options.Producer.Acks == -1
-            ? new StateFolder(directory, setup.ApplicationId)
-            : null;
+    /// <summary>Null if no state is saved.</summary>
+    private readonly StateFolder? _folder = CreateFolder(setup);
 
     /// <summary>The tasks that have state on the local disk.</summary>
     public IReadOnlyCollection<TaskId> Tasks()
@@ -29,8 +24,12 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         try
         {
             var stores = _folder?.FindSaved(setup.Subtopologies.SelectMany(subtopology => subtopology.Stores)) ?? [];
-            return [.. stores.SelectMany(kept => setup.Subtopologies.Where(subtopology => subtopology.Stores.Contains(kept.Store))
-                .Select(subtopology => new TaskId(subtopology.Id, kept.Partition))).Distinct()];
+            var tasks =
+                from saved in stores
+                from subtopology in setup.Subtopologies
+                where subtopology.Stores.Contains(saved.Store)
+                select new TaskId(subtopology.Id, saved.Partition);
+            return [.. tasks.Distinct()];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -56,18 +55,28 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         var topics = await setup.Client.Admin.DescribeTopicsAsync([.. stores.Keys.Select(partition => partition.Topic)], cancellation: cancellation);
         foreach (var (partition, store) in stores)
         {
-            var id = task.TopicIds[partition] = topics[partition.Topic].Id;
+            var topicId = topics[partition.Topic].Id;
+            task.TopicIds[partition] = topicId;
             // Do not load state that is older than the standby copy that the task may already have.
-            var least = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));
-            async Task<bool> FitsAsync(StoreCheckpoint kept) =>
-                kept.TopicId == id && id != Guid.Empty && kept.Offset >= least && kept.Offset <= ends[partition]
-                && (kept.Offset == ends[partition] || await HasTombstonesSinceAsync(partition.Topic, kept.At, cancellation));
+            var minOffset = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));
+
+            async Task<bool> CanResumeFromAsync(StoreCheckpoint checkpoint)
+            {
+                var isSameTopic = checkpoint.TopicId == topicId && topicId != Guid.Empty;
+                if (!isSameTopic || checkpoint.Offset < minOffset || checkpoint.Offset > ends[partition])
+                {
+                    return false;
+                }
+
+                var isUpToDate = checkpoint.Offset == ends[partition];
+                return isUpToDate || await HasTombstonesSinceAsync(partition.Topic, checkpoint.At, cancellation);
+            }
 
             try
             {
-                if (await _folder!.TakeAsync(store, partition.Partition, FitsAsync) is { } position)
+                if (await _folder!.TakeAsync(store, partition.Partition, CanResumeFromAsync) is { } loaded)
                 {
-                    task.Positions[partition] = position.Offset;
+                    task.Positions[partition] = loaded.Offset;
                 }
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
@@ -86,8 +95,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// <returns>The positions by changelog partition, without stores that cannot be saved.</returns>
     public async Task<Dictionary<TopicPartition, StoreCheckpoint>> PositionsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
     {
-        var ids = tasks.SelectMany(task => task.TopicIds).ToDictionary();
-        if (ids.Count == 0)
+        var topicIds = tasks.SelectMany(task => task.TopicIds).ToDictionary();
+        if (topicIds.Count == 0)
         {
             return [];
         }
@@ -97,14 +106,14 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         {
             var now = setup.Options.Time.GetUtcNow();
             var ends =
-                await setup.Client.Admin.ListOffsetsAsync(ids.ToDictionary(id => id.Key, _ => OffsetSpec.Latest), cancellation: timeout.Token);
+                await setup.Client.Admin.ListOffsetsAsync(topicIds.ToDictionary(id => id.Key, _ => OffsetSpec.Latest), cancellation: timeout.Token);
             // Check the membership after reading the offsets: if the thread is still a member, no other instance has written to these changelogs.
             await membership.QueryAsync(timeout.Token);
-            return ids.ToDictionary(id => id.Key, id => new StoreCheckpoint(id.Value, ends[id.Key].Offset ?? -1, now));
+            return topicIds.ToDictionary(id => id.Key, id => new StoreCheckpoint(id.Value, ends[id.Key].Offset ?? -1, now));
         }
         catch (Exception e) when (e is ClientException or TasksTakenException or OperationCanceledException)
         {
-            NotKept(setup.Logger, setup.ApplicationId, string.Join(", ", ids.Keys), e.Message);
+            NotKept(setup.Logger, setup.ApplicationId, string.Join(", ", topicIds.Keys), e.Message);
             return [];
         }
     }
@@ -139,11 +148,30 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    private Dictionary<TopicPartition, IPersistentStore> StoresOf(ThreadTask task) => _folder is null
-        ? []
-        : task.LoggedStores(setup)
+    private static StateFolder? CreateFolder(ApplicationSetup setup)
+    {
+        const int AllReplicas = -1;
+        var directory = setup.Options.StateDirectory ?? setup.Options.Disk?.Folder;
+        // Without acks=all, a changelog's end offset may not include all written records.
+        if (directory is null || setup.Options.Producer.Acks != AllReplicas)
+        {
+            return null;
+        }
+
+        return new StateFolder(directory, setup.ApplicationId);
+    }
+
+    private Dictionary<TopicPartition, IPersistentStore> StoresOf(ThreadTask task)
+    {
+        if (_folder is null)
+        {
+            return [];
+        }
+
+        return task.LoggedStores(setup)
             .Where(store => store.Value is IPersistentStore { Shape: not null })
             .ToDictionary(store => store.Key, store => (IPersistentStore)store.Value);
+    }
 
     /// <summary>
     /// Whether a topic still has all tombstones written since a time. Only half of their retention counts, to leave time for reading the topic.
@@ -151,8 +179,14 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
     {
         var settings = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
-        return long.TryParse(settings.GetValueOrDefault("delete.retention.ms")?.Value, CultureInfo.InvariantCulture, out var retentionMs)
-            && (setup.Options.Time.GetUtcNow() - time).Duration().TotalMilliseconds < retentionMs / 2;
+        var retention = settings.GetValueOrDefault("delete.retention.ms")?.Value;
+        if (!long.TryParse(retention, CultureInfo.InvariantCulture, out var retentionMs))
+        {
+            return false;
+        }
+
+        var age = (setup.Options.Time.GetUtcNow() - time).Duration();
+        return age.TotalMilliseconds < retentionMs / 2;
     }
 
     [LoggerMessage(
