@@ -10,10 +10,10 @@ namespace Milena.Streams;
 /// </remarks>
 internal sealed class Lookahead : IAsyncDisposable
 {
-    /// <summary>A task reads fewer records soon enough.</summary>
+    /// <summary>With a smaller lag, the task catches up soon enough without a lookahead.</summary>
     private const int MinRecords = 20_000;
 
-    /// <summary>A task waits while more records than these are read.</summary>
+    /// <summary>If the lookahead has more records to read, the task pauses until it is done.</summary>
     private const int MaxRecordsBesideTask = 200_000;
 
     /// <summary>An open transaction may block the read.</summary>
@@ -34,42 +34,44 @@ internal sealed class Lookahead : IAsyncDisposable
     public async Task<Dictionary<Watermark, long>> FindEarliestAsync(
         IEnumerable<(HeldWatermark Held, long EndOffset)> ranges, CancellationToken cancellation)
     {
-        var behind = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinRecords)
+        var lagging = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinRecords)
             .Select(range => (range.Held, range.EndOffset, Times: _times.GetValue(range.Held.Watermark, _ => new EarliestTimes())))
             .ToList();
         try
         {
-            foreach (var (held, end, times) in behind)
+            foreach (var (stalled, end, times) in lagging)
             {
-                times.RemoveBelow(held.DoneOffset);
-                held.Watermark.AwaitsLookahead = end - times.EndOffset > MaxRecordsBesideTask;
+                times.RemoveBelow(stalled.DoneOffset);
+                stalled.Watermark.AwaitsLookahead = end - times.EndOffset > MaxRecordsBesideTask;
             }
 
-            foreach (var (held, end, times) in behind.Where(range => range.Times.EndOffset < range.EndOffset))
+            foreach (var (stalled, end, times) in lagging.Where(range => range.Times.EndOffset < range.EndOffset))
             {
-                await ReadAsync(held.Watermark.Partition, times, end, cancellation);
+                await ReadAsync(stalled.Watermark.Partition, times, end, cancellation);
             }
         }
         finally
         {
-            behind.ForEach(range => range.Held.Watermark.AwaitsLookahead = false);
+            lagging.ForEach(range => range.Held.Watermark.AwaitsLookahead = false);
         }
 
-        return behind.Where(range => range.Times.EndOffset >= range.EndOffset)
+        return lagging.Where(range => range.Times.EndOffset >= range.EndOffset)
             .ToDictionary(range => range.Held.Watermark, range => range.Times.EarliestMs);
     }
 
     public ValueTask DisposeAsync() => _consumer.DisposeAsync();
 
-    private async Task ReadAsync(TopicPartition partition, EarliestTimes times, long end, CancellationToken cancellation)
+    private async Task ReadAsync(TopicPartition partition, EarliestTimes times, long endOffset, CancellationToken cancellation)
     {
-        times.SkipTo((await _consumer.BeginningOffsetsAsync([partition], cancellation))[partition]);
+        var startOffsets = await _consumer.BeginningOffsetsAsync([partition], cancellation);
+        times.SkipTo(startOffsets[partition]);
         _consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = times.EndOffset });
-        for (var waits = 0; times.EndOffset < end && waits < MaxWaits;)
+        var emptyPolls = 0;
+        while (times.EndOffset < endOffset && emptyPolls < MaxWaits)
         {
             _bytes.Reuse();
             var records = await _consumer.NextBatchAsync(Timeout, cancellation);
-            waits = records.Count == 0 ? waits + 1 : 0;
+            emptyPolls = records.Count == 0 ? emptyPolls + 1 : 0;
             foreach (var record in records)
             {
                 times.Add(record.Offset, record.Timestamp.ToUnixTimeMilliseconds());

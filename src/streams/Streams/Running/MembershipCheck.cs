@@ -16,8 +16,8 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
     private Moment _confirmed = Moment.Now(setup.Options.Time);
 
     /// <summary>Call it when the group has accepted a request from the thread.</summary>
-    /// <param name="sent">When that was sent.</param>
-    public void Confirm(Moment sent) => _confirmed = sent;
+    /// <param name="sentAt">When that was sent.</param>
+    public void Confirm(Moment sentAt) => _confirmed = sentAt;
 
     /// <summary>Called before state is written. Asks the group only if the membership has not been confirmed recently.</summary>
     /// <exception cref="TasksTakenException">The thread is no longer a member.</exception>
@@ -55,8 +55,8 @@ internal readonly record struct Moment(long Timestamp, DateTimeOffset Utc)
     /// <summary>The elapsed time, by the clock that shows more.</summary>
     public TimeSpan Since(in Moment before, TimeProvider time)
     {
-        var elapsed = time.GetElapsedTime(before.Timestamp, Timestamp);
-        var passed = Utc - before.Utc;
-        return elapsed > passed ? elapsed : passed;
+        var monotonic = time.GetElapsedTime(before.Timestamp, Timestamp);
+        var wallClock = Utc - before.Utc;
+        return monotonic > wallClock ? monotonic : wallClock;
     }
 }

@@ -27,8 +27,15 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     public static async Task CheckAsync(
         ApplicationSetup setup, IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
-        var owners = tasks.Select(running => running.Tombstones).OfType<MissedTombstones>()
-            .SelectMany(owner => owner._verified.Keys.Where(positions.ContainsKey), (owner, partition) => (partition, owner)).ToDictionary();
+        var owners = new Dictionary<TopicPartition, MissedTombstones>();
+        foreach (var owner in tasks.Select(running => running.Tombstones).OfType<MissedTombstones>())
+        {
+            foreach (var partition in owner._verified.Keys.Where(positions.ContainsKey))
+            {
+                owners.Add(partition, owner);
+            }
+        }
+
         if (owners.Count == 0)
         {
             return;
@@ -38,9 +45,12 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         {
             // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no start would repair then.
             var verified = owners[partition]._verified;
-            verified[partition] = purged <= verified[partition]
-                ? Math.Max(verified[partition], positions[partition].Offset)
-                : throw new MissedTombstonesException(partition);
+            if (purged > verified[partition])
+            {
+                throw new MissedTombstonesException(partition);
+            }
+
+            verified[partition] = Math.Max(verified[partition], positions[partition].Offset);
         }
     }
 
@@ -55,16 +65,23 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         foreach (var partition in partitions)
         {
             var offset = committed[partition];
-            var isKnown = purgedOffsets.TryGetValue(partition, out var purged);
-            if (isKnown)
+            var hasPurgedOffset = purgedOffsets.TryGetValue(partition, out var purged);
+            if (hasPurgedOffset)
             {
                 _verified[partition] = Math.Max(purged, offset);
             }
 
-            if (offset > 0 && (isKnown ? purged > offset : await MayBeCompactedAsync(partition, cancellation)))
+            if (offset <= 0)
+            {
+                continue;
+            }
+
+            var mayHaveMissed = hasPurgedOffset ? purged > offset : await MayBeCompactedAsync(partition, cancellation);
+            if (mayHaveMissed)
             {
                 var stores = tables[partition.Topic].Select(name => (IRawKeys)task.Stores[name]);
-                _missed.Add((partition, offset, await FindDeletedAsync(partition, offset, purged, stores, cancellation)));
+                var deletedKeys = await FindDeletedAsync(partition, offset, purged, stores, cancellation);
+                _missed.Add((partition, offset, deletedKeys));
             }
         }
     }
@@ -72,11 +89,20 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     /// <summary>Queues the tombstones that <see cref="FindAsync"/> has found missing. They take the offset of the last committed record.</summary>
     public void Repair()
     {
-        foreach (var (partition, committed, keys) in _missed.Where(missed => missed.Keys.Count > 0 && task.Partitions.Contains(missed.Partition)))
+        foreach (var (partition, committed, keys) in _missed)
         {
+            if (keys.Count == 0 || !task.Partitions.Contains(partition))
+            {
+                continue;
+            }
+
             var queue = task.QueueOf(partition);
             var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.DoneTimeMs));
-            keys.ForEach(key => queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, [])));
+            foreach (var key in keys)
+            {
+                queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, []));
+            }
+
             Repaired(setup.Logger, setup.ApplicationId, keys.Count, partition);
         }
 
@@ -88,7 +114,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         try
         {
             var configs = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(partition.Topic), cancellation);
-            return configs.GetValueOrDefault("cleanup.policy")?.Value?.Contains("compact", StringComparison.OrdinalIgnoreCase) != false;
+            var policy = configs.GetValueOrDefault("cleanup.policy")?.Value;
+            return policy is null || policy.Contains("compact", StringComparison.OrdinalIgnoreCase);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
         {
@@ -113,34 +140,52 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
 
         // A new leader's last stable offset can be too low for a moment.
-        var end = Math.Max((await consumer.EndOffsetsAsync([partition], cancellation))[partition], Math.Max(committed, purged));
+        var endOffsets = await consumer.EndOffsetsAsync([partition], cancellation);
+        var end = Math.Max(endOffsets[partition], Math.Max(committed, purged));
         if (end == committed)
         {
             return [];
         }
 
-        var live = new HashSet<UInt128>();
-        var size = setup.Memory.CreateSize();
+        var liveKeyHashes = new HashSet<UInt128>();
+        var reservation = setup.Memory.CreateSize();
         try
         {
             consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = start });
-            while (!(consumer.Position(partition) >= end))
+            while (consumer.Position(partition) is not { } position || position < end)
             {
-                foreach (var record in (await consumer.PollAsync(cancellation)).Where(record => record.Key is not null))
+                var records = await consumer.PollAsync(cancellation);
+                foreach (var record in records.Where(record => record.Key is not null))
                 {
                     var hash = XxHash128.HashToUInt128(record.Key);
-                    _ = record.Value is null ? live.Remove(hash) : live.Add(hash);
+                    if (record.Value is null)
+                    {
+                        liveKeyHashes.Remove(hash);
+                    }
+                    else
+                    {
+                        liveKeyHashes.Add(hash);
+                    }
                 }
 
-                size?.Set((long)BytesPerHash * live.Count);
+                reservation?.Set((long)BytesPerHash * liveKeyHashes.Count);
             }
 
-            // Adding a key keeps a second store of the topic from naming it again.
-            return [.. stores.SelectMany(store => store.RawKeys).Where(key => live.Add(XxHash128.HashToUInt128(key)))];
+            var deletedKeys = new List<byte[]>();
+            foreach (var key in stores.SelectMany(store => store.RawKeys))
+            {
+                // Adding the hash keeps a second store of the topic from reporting the key again.
+                if (liveKeyHashes.Add(XxHash128.HashToUInt128(key)))
+                {
+                    deletedKeys.Add(key);
+                }
+            }
+
+            return deletedKeys;
         }
         finally
         {
-            size?.Set(0);
+            reservation?.Set(0);
         }
     }
 

@@ -20,20 +20,20 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The thread's group instance id; null if the instance has no id.</summary>
-    public string? Name { get; } =
-        thread == 0 || setup.Options.InstanceId is null ? setup.Options.InstanceId : $"{setup.Options.InstanceId}-{thread + 1}";
+    public string? Name { get; } = CreateGroupInstanceId(setup.Options.InstanceId, thread);
 
     /// <summary>Called before the thread joins.</summary>
     /// <exception cref="ClientException">The group does not respond.</exception>
     public async Task RemoveAsync(CancellationToken cancellation, bool isForGood = false)
     {
-        if (Name is null || !(isForGood || setup.Options.ReleasesMembership))
+        var shouldRemove = isForGood || setup.Options.ReleasesMembership;
+        if (Name is null || !shouldRemove)
         {
             return;
         }
 
         var removed = await setup.Client.Admin.RemoveMembersAsync(setup.ApplicationId, [Name], "Its thread has ended.", cancellation);
-        if (removed.Errors.Values.FirstOrDefault(error => error.Code is not (ErrorCode.UnknownMemberId or ErrorCode.GroupIdNotFound)) is { } failure)
+        if (removed.Errors.Values.FirstOrDefault(error => !IsAlreadyRemoved(error.Code)) is { } failure)
         {
             throw failure;
         }
@@ -53,6 +53,18 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
             Stays(setup.Logger, Name!, setup.ApplicationId, e.Message);
         }
     }
+
+    private static string? CreateGroupInstanceId(string? instanceId, int thread)
+    {
+        if (thread == 0 || instanceId is null)
+        {
+            return instanceId;
+        }
+
+        return $"{instanceId}-{thread + 1}";
+    }
+
+    private static bool IsAlreadyRemoved(ErrorCode code) => code is ErrorCode.UnknownMemberId or ErrorCode.GroupIdNotFound;
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Member} stays in the group {Group} until it comes back or its session ends: {Reason}")]
     private static partial void Stays(ILogger logger, string member, string group, string reason);

@@ -74,24 +74,34 @@ public static class PartitionQueries
     {
         scope ??= new QueryScope();
         Check(application, store, typeof(TStore), scope);
-        bool IsRequested(StreamTask task) => task.Stores.ContainsKey(store) && scope.Partitions?.Contains(task.Id.Partition) != false;
         var results = new Dictionary<int, PartitionResult<T>>();
         foreach (var thread in application.Threads.Where(thread => thread.Tasks.Any(running => IsRequested(running.Task))))
         {
             List<(RunningTask Running, Dictionary<TopicPartition, long>? Position)> tasks = [];
-            await thread.WhenBetweenRecordsAsync(
-                () => tasks = [.. thread.Tasks.Where(task => IsRequested(task.Task)).Select(task => (task, task.IsRestored ? task.Reached() : null))],
-                cancellation);
+            void CapturePositions()
+            {
+                foreach (var running in thread.Tasks.Where(running => IsRequested(running.Task)))
+                {
+                    var position = running.IsRestored ? running.Reached() : null;
+                    tasks.Add((running, position));
+                }
+            }
+
+            await thread.WhenBetweenRecordsAsync(CapturePositions, cancellation);
             foreach (var (running, position) in tasks)
             {
-                Ask(running.Task, position, () => thread.Tasks.Contains(running));
+                AddResult(running.Task, position, () => thread.Tasks.Contains(running));
             }
         }
 
-        foreach (var copy in scope.WithCopies ? application.CopiesOf(store).Where(IsRequested) : [])
+        if (scope.WithCopies)
         {
-            var isReady = application.HasCopy(copy.Id);
-            Ask(copy, isReady ? Unknown : null, () => !isReady || application.HasCopy(copy.Id));
+            foreach (var copy in application.CopiesOf(store).Where(IsRequested))
+            {
+                var isReady = application.HasCopy(copy.Id);
+                var position = isReady ? Unknown : null;
+                AddResult(copy, position, () => !isReady || application.HasCopy(copy.Id));
+            }
         }
 
         foreach (var partition in scope.Partitions ?? [])
@@ -101,24 +111,53 @@ public static class PartitionQueries
 
         return new QueryResult<T>(results);
 
-        void Ask(StreamTask task, Dictionary<TopicPartition, long>? position, Func<bool> isStillHere)
+        bool IsRequested(StreamTask task)
         {
-            var partition = task.Id.Partition;
-            PartitionResult<T> result = position is null ? new(PartitionOutcome.Restoring, default, Unknown)
-                : scope.Bound.Any(pair => pair.Key.Partition == partition && position.GetValueOrDefault(pair.Key, -1) < pair.Value)
-                    ? new(PartitionOutcome.NotUpToBound, default, position)
-                    : new(PartitionOutcome.Answered, query(StoreQueries.As<TStore>(task.Stores[store])), position);
-            // A store that was closed during the query has looked empty.
-            results[partition] = isStillHere() ? result : new(PartitionOutcome.NotHere, default, Unknown);
+            var isInScope = scope.Partitions is null || scope.Partitions.Contains(task.Id.Partition);
+            return isInScope && task.Stores.ContainsKey(store);
         }
+
+        void AddResult(StreamTask task, Dictionary<TopicPartition, long>? position, Func<bool> isStillHere)
+        {
+            var result = RunQuery(task, position);
+            // A store that was closed during the query has looked empty.
+            results[task.Id.Partition] = isStillHere() ? result : new(PartitionOutcome.NotHere, default, Unknown);
+        }
+
+        PartitionResult<T> RunQuery(StreamTask task, Dictionary<TopicPartition, long>? position)
+        {
+            if (position is null)
+            {
+                return new(PartitionOutcome.Restoring, default, Unknown);
+            }
+
+            var isBehindBound = scope.Bound.Any(
+                bound => bound.Key.Partition == task.Id.Partition && position.GetValueOrDefault(bound.Key, -1) < bound.Value);
+            if (isBehindBound)
+            {
+                return new(PartitionOutcome.NotUpToBound, default, position);
+            }
+
+            return new(PartitionOutcome.Answered, query(StoreQueries.As<TStore>(task.Stores[store])), position);
+        }
+    }
+
+    private static bool IsWritableStore(Type type)
+    {
+        if (!type.IsGenericType)
+        {
+            return false;
+        }
+
+        var definition = type.GetGenericTypeDefinition();
+        return definition == typeof(IKeyValueStore<,>) || definition == typeof(IVersionedKeyValueStore<,>);
     }
 
     private static void Check(StreamsApplication application, string store, Type type, QueryScope scope)
     {
         var setup = application.Setup;
         application.CheckStore(store);
-        if (type.IsGenericType && type.GetGenericTypeDefinition() is var kind
-            && (kind == typeof(IKeyValueStore<,>) || kind == typeof(IVersionedKeyValueStore<,>)))
+        if (IsWritableStore(type))
         {
             throw new ArgumentException($"A query only reads. Ask the state store '{store}' as an IReadOnlyKeyValueStore or as IReadOnlyVersions.");
         }
@@ -127,10 +166,10 @@ public static class PartitionQueries
             .FirstOrDefault(subtopology => subtopology.Stores.Contains(store) && !setup.Topology.Stores[store].IsGlobal)
             ?? throw new StreamsException($"The state store '{store}' is global or unused, so it has no partitions. Ask it with KeyValueStore.");
         var topics = scope.Bound.Keys.Select(partition => partition.Topic).ToList();
-        if (topics.Except(setup.TopicsOf(subtopology, topics)).FirstOrDefault() is { } other)
+        if (topics.Except(setup.TopicsOf(subtopology, topics)).FirstOrDefault() is { } unreadTopic)
         {
             throw new ArgumentException(
-                $"The bound names the topic {other}, which the tasks of the state store '{store}' do not read. "
+                $"The bound names the topic {unreadTopic}, which the tasks of the state store '{store}' do not read. "
                     + "Behind a repartition topic, positions are those of that topic.", nameof(scope));
         }
 

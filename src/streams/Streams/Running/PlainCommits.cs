@@ -32,10 +32,13 @@ internal sealed partial class PlainCommits(
     public override Task ReportAsync(IReadOnlyCollection<RunningTask> all)
     {
         _mayAwaitCalls = _mayAwaitCalls && all.Any(running => running.AwaitsCalls);
-        if (_mayAwaitCalls
-            && all.Where(running => running is { AwaitsCalls: true, Task.Context.Calls.AreUnrepeatable: false }).ToList() is { Count: > 0 } responded)
+        if (_mayAwaitCalls)
         {
-            return CommitTasksAsync(responded, areEnding: false);
+            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable).ToList();
+            if (unblocked.Count > 0)
+            {
+                return CommitTasksAsync(unblocked, areEnding: false);
+            }
         }
 
         if (_awaited.Count == 0 || _setup.Options.Time.GetElapsedTime(_reportedAt) < ReportInterval)
@@ -64,15 +67,15 @@ internal sealed partial class PlainCommits(
 
     private async Task CommitTasksAsync(IReadOnlyCollection<RunningTask> tasks, bool areEnding)
     {
-        var open = tasks.Where(running => running.IsAnnounced).ToList();
+        var openTasks = tasks.Where(running => running.IsAnnounced).ToList();
         if (areEnding)
         {
-            await EndCallsAsync(open, CallTimeout);
+            await EndCallsAsync(openTasks, CallTimeout);
         }
 
-        open.ForEach(running => running.AwaitsCalls = false);
+        openTasks.ForEach(running => running.AwaitsCalls = false);
         // Write even if no offset has changed: scheduled actions also produce output, and a task that moves restores its state from the changelog.
-        await WriteAsync(open);
+        await WriteAsync(openTasks);
         await producer.FlushAsync(CancellationToken.None);
         var positions = tasks.Where(running => !running.AwaitsCalls).SelectMany(running => running.Uncommitted()).ToDictionary();
         if (positions.Count == 0)
@@ -82,9 +85,9 @@ internal sealed partial class PlainCommits(
 
         try
         {
-            var sent = Moment.Now(_setup.Options.Time);
+            var sentAt = Moment.Now(_setup.Options.Time);
             await consumer.CommitAsync(positions, CancellationToken.None);
-            membership.Confirm(sent);
+            membership.Confirm(sentAt);
         }
         catch (CommitFailedException e)
         {
@@ -106,7 +109,8 @@ internal sealed partial class PlainCommits(
         tasks.ForEach(running => running.Task.EmitHeldUpdates());
         foreach (var running in tasks.Where(running => running.Task.Context.Calls.AreUnrepeatable))
         {
-            _mayAwaitCalls = running.AwaitsCalls = true;
+            running.AwaitsCalls = true;
+            _mayAwaitCalls = true;
         }
 
         tasks = tasks.FindAll(running => !running.AwaitsCalls);

@@ -35,8 +35,13 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             }
         }
 
-        if (_processed.Count + _firstKept.Count > 0 && _deleting.IsCompleted
-            && setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
+        var hasRecordsToDelete = _processed.Count > 0 || _firstKept.Count > 0;
+        if (!hasRecordsToDelete || !_deleting.IsCompleted)
+        {
+            return;
+        }
+
+        if (setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
         {
             _deletedAt = setup.Options.Time.GetTimestamp();
             _deleting = DeleteAsync(_processed.ToDictionary(), _firstKept.ToDictionary());
@@ -45,18 +50,19 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         }
     }
 
-    private async Task DeleteAsync(Dictionary<TopicPartition, long?> before, Dictionary<TopicPartition, OffsetSpec> firstKept)
+    private async Task DeleteAsync(Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
     {
         try
         {
-            var found = await setup.Client.Admin.ListOffsetsAsync(firstKept);
-            foreach (var (partition, first) in found.Values.Where(pair => pair.Value.Offset > 0))
+            var listed = await setup.Client.Admin.ListOffsetsAsync(firstNeededTimes);
+            foreach (var (partition, first) in listed.Values.Where(pair => pair.Value.Offset > 0))
             {
-                before[partition] = first.Offset;
+                deleteBefore[partition] = first.Offset;
             }
 
-            (await setup.Client.Admin.DeleteRecordsAsync(before)).ThrowIfFailed();
-            found.ThrowIfFailed();
+            var deleted = await setup.Client.Admin.DeleteRecordsAsync(deleteBefore);
+            deleted.ThrowIfFailed();
+            listed.ThrowIfFailed();
         }
         catch (Exception e)
         {

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Writes what the tasks of one thread have to write.</summary>
+/// <summary>Sends the output and changelog records of one thread's tasks through its producer.</summary>
 /// <param name="isTransactional">Whether the producer has a transaction, which may fail.</param>
 /// <param name="produced">Counts the records that are sent, without those for changelogs.</param>
 /// <param name="traffic">Counts those that are sent to its sink; null for none.</param>
@@ -55,15 +55,19 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
                 ThrowIfMissing(topic, chosen);
             }
 
-            Track((record.HasKey, record.HasValue) switch
+            var send = (record.HasKey, record.HasValue) switch
             {
                 (true, true) => producer.PostAsync(topic, record.Key, record.Value, keys, values, headers, partition, timestamp),
                 (true, false) => producer.PostAsync(topic, record.Key, null, keys, Bytes, headers, partition, timestamp),
                 (false, true) => producer.PostAsync(topic, null, record.Value, Bytes, values, headers, partition, timestamp),
                 _ => producer.PostAsync(topic, null, null, Bytes, Bytes, headers, partition, timestamp),
-            });
+            };
+            Track(send);
             produced.Add();
-            _sentToSink += traffic is not null && topic == traffic.Sink ? 1 : 0;
+            if (traffic is not null && topic == traffic.Sink)
+            {
+                _sentToSink++;
+            }
         }
         catch (ClientException e) when (IsOfTransaction(e))
         {
@@ -82,12 +86,17 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         }
 
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(timestampMs);
-        var some = headers.Count == 0 ? null : headers;
+        var optionalHeaders = headers.Count == 0 ? null : headers;
         try
         {
-            Track(value is { } bytes
-                ? producer.PostAsync(topic, key, bytes, Memory, Memory, some, partition, timestamp)
-                : producer.PostAsync(topic, key, null, Memory, Bytes, some, partition, timestamp));
+            if (value is { } bytes)
+            {
+                Track(producer.PostAsync(topic, key, bytes, Memory, Memory, optionalHeaders, partition, timestamp));
+            }
+            else
+            {
+                Track(producer.PostAsync(topic, key, null, Memory, Bytes, optionalHeaders, partition, timestamp));
+            }
         }
         catch (ClientException e) when (IsOfTransaction(e))
         {
@@ -143,17 +152,21 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         }
     }
 
-    private void Track(ValueTask entering)
+    private void Track(ValueTask send)
     {
         HasWritten = true;
-        if (entering.IsCompletedSuccessfully)
+        if (send.IsCompletedSuccessfully)
         {
-            entering.GetAwaiter().GetResult();
+            send.GetAwaiter().GetResult();
         }
         else
         {
-            _entering.Add(entering.AsTask());
-            if (_entering.Count >= (ServiceThreads.IsCurrent ? MaxEnteringInService : MaxEntering)) BlockForCapacity();
+            _entering.Add(send.AsTask());
+            var maxPendingSends = ServiceThreads.IsCurrent ? MaxEnteringInService : MaxEntering;
+            if (_entering.Count >= maxPendingSends)
+            {
+                BlockForCapacity();
+            }
         }
     }
 
@@ -161,9 +174,12 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     /// <remarks>Also, each record queues behind a waiting one. Without this pause, a whole flush would take the producer's slow path.</remarks>
     private void BlockForCapacity()
     {
-        var all = Task.WhenAll(_entering);
-        all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
-        _hasFailed = !all.IsCompletedSuccessfully;
-        if (!_hasFailed) _entering.Clear();
+        var allSends = Task.WhenAll(_entering);
+        allSends.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        _hasFailed = !allSends.IsCompletedSuccessfully;
+        if (!_hasFailed)
+        {
+            _entering.Clear();
+        }
     }
 }

@@ -7,14 +7,17 @@ namespace Milena.Streams;
 /// <summary>Asks leaders below which offset compaction has removed tombstones.</summary>
 internal static class PurgedOffsets
 {
-    /// <returns>Without the partitions that are deleted, or whose leader does not tell: only Milena does, and only with ClusterAction.</returns>
+    /// <returns>
+    /// No entry for a partition that is deleted, or whose leader does not report the offset. Only Milena reports it, and
+    /// only to a principal with the ClusterAction permission.
+    /// </returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
         MilenaClient client, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
         var requests = new Dictionary<TopicPartition, ReadReplicaRequest>();
         var found = await client.Admin.Calls.ForEachAsync<TopicPartition, long>(
-            "find the purged offset of", partitions, RouteAsync, SendAsync, cancellation);
+            "find the purged offset of", partitions, RouteToLeadersAsync, SendAsync, cancellation);
         if (found.Errors.Values.FirstOrDefault(error => !IsUnknown(error.Code)) is { } failure)
         {
             throw failure;
@@ -23,19 +26,19 @@ internal static class PurgedOffsets
         return found.Values;
 
         // The usual route asks for metadata first, which would double the requests of each commit.
-        async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteAsync(PendingKeys<TopicPartition> open, CancellationToken token)
+        async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(PendingKeys<TopicPartition> pending, CancellationToken token)
         {
             var leaders = new Dictionary<TopicPartition, int>();
-            foreach (var partition in open.Open)
+            foreach (var partition in pending.Open)
             {
                 var topic = await client.Cluster.TopicUnlessDeletedAsync(partition.Topic, token);
                 if (topic?.Find(partition.Partition) is not { } view)
                 {
-                    open.GiveUp([partition], ErrorCode.UnknownTopicOrPartition, "The partition is deleted.");
+                    pending.GiveUp([partition], ErrorCode.UnknownTopicOrPartition, "The partition is deleted.");
                 }
                 else if (view.Leader < 0)
                 {
-                    open.Reject(partition, ErrorCode.LeaderNotAvailable, "The partition has no leader.");
+                    pending.Reject(partition, ErrorCode.LeaderNotAvailable, "The partition has no leader.");
                 }
                 else
                 {
@@ -48,14 +51,22 @@ internal static class PurgedOffsets
                 .Select(ofBroker => new BrokerBatch<TopicPartition>(ofBroker.Key, [.. ofBroker], ConnectionUse.Calls))];
         }
 
-        Task SendAsync(AdminRequest<TopicPartition, long> request) => Task.WhenAll(request.Keys.Select(async partition =>
+        Task SendAsync(AdminRequest<TopicPartition, long> request) =>
+            Task.WhenAll(request.Keys.Select(partition => QueryPartitionAsync(request, partition)));
+
+        async Task QueryPartitionAsync(AdminRequest<TopicPartition, long> request, TopicPartition partition)
         {
             var response = await request.RequestAsync(requests[partition]);
 
-            // The partition was in the metadata, so a broker that lacks it is behind, or the metadata is.
-            var code = response.ErrorCode == ErrorCode.UnknownTopicOrPartition ? ErrorCode.NotLeaderOrFollower : response.ErrorCode;
+            var code = response.ErrorCode;
+            if (code == ErrorCode.UnknownTopicOrPartition)
+            {
+                // The partition was in the metadata, so either the broker or the metadata is out of date.
+                code = ErrorCode.NotLeaderOrFollower;
+            }
+
             request.Settle(partition, code, null, response.PurgedOffset);
-        }));
+        }
     }
 
     private static bool IsUnknown(ErrorCode code) =>

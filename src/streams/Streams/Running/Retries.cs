@@ -11,15 +11,25 @@ internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
     private const int Stride = 256;
 
     /// <summary>Whether to commit after a record, so that the next attempt begins nearer to the one whose result is rejected.</summary>
-    public bool CommitsAfter(long offset) => WasRejected && (Offset - offset < Stride || (Offset - offset) % Stride == 0);
+    public bool CommitsAfter(long offset)
+    {
+        if (!WasRejected)
+        {
+            return false;
+        }
+
+        var distance = Offset - offset;
+        return distance < Stride || distance % Stride == 0;
+    }
 }
 
 /// <summary>Remembers how far a thread had come in each partition when a record made it fail.</summary>
 /// <remarks>
-/// A record that fails may have changed half of its state, so usually nothing is committed. So that not every attempt writes the same results
-/// again, the next one commits before the last record that was taken. Until then tables hold back no update, so that one that cannot be written
-/// fails at its own record, and not at that commit. With <see cref="StreamsOptions.CommitsAtFailure"/>, the first attempt already takes the
-/// record's changes back and commits, and later ones send the record's results only when all of them are computed.
+/// A record that fails may have made only some of its state changes, so usually nothing is committed. To avoid writing the
+/// same results in every attempt, the next attempt commits just before the last record that the failed one took. Until
+/// then, tables hold back no updates. So an update that cannot be written fails at its own record, and not at that commit.
+/// With <see cref="StreamsOptions.CommitsAtFailure"/>, the first attempt already rolls back the record's changes and
+/// commits. Later attempts send the record's results only when all of them are computed.
 /// </remarks>
 internal sealed class Retries
 {
@@ -29,10 +39,14 @@ internal sealed class Retries
     {
         foreach (var queue in task.Queues)
         {
-            // Windows may close, and fail, before the task has taken a record.
-            if ((queue.TakenOffset ?? (queue.DoneOffset - 1)) is { } offset)
+            if (queue.TakenOffset is { } takenOffset)
             {
-                _attempts[queue.Partition] = new FailedAttempt(offset, wasRejected);
+                _attempts[queue.Partition] = new FailedAttempt(takenOffset, wasRejected);
+            }
+            else if (queue.DoneOffset is { } doneOffset)
+            {
+                // Windows may close, and fail, before the task has taken a record.
+                _attempts[queue.Partition] = new FailedAttempt(doneOffset - 1, wasRejected);
             }
         }
     }

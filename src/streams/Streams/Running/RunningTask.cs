@@ -73,7 +73,8 @@ internal sealed class RunningTask
         }
 
         Task.Open();
-        return _isOpen = true;
+        _isOpen = true;
+        return true;
     }
 
     /// <summary>
@@ -98,7 +99,8 @@ internal sealed class RunningTask
     {
         var reached = _begun.ToDictionary();
         // Updates that tables hold back reach later stores only at a commit.
-        foreach (var (partition, position) in Task.Context.HoldsUpdates ? _committed : Task.Positions)
+        var positions = Task.Context.HoldsUpdates ? _committed : Task.Positions;
+        foreach (var (partition, position) in positions)
         {
             reached[partition] = position.Offset;
         }
@@ -110,8 +112,8 @@ internal sealed class RunningTask
     /// <returns>The given partitions that belonged to this task.</returns>
     public IReadOnlyList<TopicPartition> Leave(IEnumerable<TopicPartition> partitions)
     {
-        var left = partitions.Where(Task.Partitions.Contains).ToList();
-        foreach (var partition in left)
+        var removed = partitions.Where(Task.Partitions.Contains).ToList();
+        foreach (var partition in removed)
         {
             Task.Leave(partition);
             Paused.Remove(partition);
@@ -119,7 +121,7 @@ internal sealed class RunningTask
             _begun.Remove(partition);
         }
 
-        return left;
+        return removed;
     }
 
     /// <inheritdoc cref="StreamTask.Close" path="/param"/>
@@ -131,16 +133,22 @@ internal sealed class RunningTask
         _closing.Dispose();
     }
 
-    /// <summary>It runs beside the thread, like the restore: reading a whole partition may take longer than a transaction.</summary>
+    /// <summary>Runs in the background, like the restore: reading a whole partition may outlast a transaction.</summary>
     private Task Compare(MissedTombstones tombstones)
     {
         var committed = Task.Partitions.ToDictionary(partition => partition, partition => _begun.GetValueOrDefault(partition));
-        var comparing = ServiceThreads.Inherited.Run(() => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
-        comparing.ConfigureAwait(false).GetAwaiter().OnCompleted(_restoreEnded);
-        return comparing;
+        var search = ServiceThreads.Inherited.Run(() => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
+        search.ConfigureAwait(false).GetAwaiter().OnCompleted(_restoreEnded);
+        return search;
     }
 
-    private bool IsCommitted(TopicPartition partition, CommittedOffset position) =>
-        _committed.TryGetValue(partition, out var before) && before.Offset == position.Offset
-        && (Task.QueueOf(partition).Watermark is null || before.Metadata == position.Metadata);
+    private bool IsCommitted(TopicPartition partition, CommittedOffset position)
+    {
+        if (!_committed.TryGetValue(partition, out var lastCommit) || lastCommit.Offset != position.Offset)
+        {
+            return false;
+        }
+
+        return Task.QueueOf(partition).Watermark is null || lastCommit.Metadata == position.Metadata;
+    }
 }

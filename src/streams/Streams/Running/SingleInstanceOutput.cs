@@ -15,9 +15,12 @@ internal sealed class SingleInstanceOutput(bool keepsChangelogs = false) : IOutp
 
     public int PartitionsOf(string topic) => 1;
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
-        Written.Enqueue(new WrittenRecord(topic, partition, BytesOf(record.MaybeKey, keys, topic, isKey: true),
-            BytesOf(record.MaybeValue, values, topic, isKey: false), record.TimestampMs, record.Headers));
+    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
+    {
+        var key = BytesOf(record.MaybeKey, keys, topic, isKey: true);
+        var value = BytesOf(record.MaybeValue, values, topic, isKey: false);
+        Written.Enqueue(new WrittenRecord(topic, partition, key, value, record.TimestampMs, record.Headers));
+    }
 
     public void Log(
         string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,

@@ -21,23 +21,37 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     public TaskContext? Context { get; private set; }
 
     /// <summary>Finds the start offsets. Leaves no resources open.</summary>
-    /// <param name="begins">Earliest or latest, for each topic.</param>
+    /// <param name="getOffsetReset">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
-    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindBeginAsync(Func<string, OffsetReset> begins, CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindBeginAsync(Func<string, OffsetReset> getOffsetReset, CancellationToken cancellation)
     {
         var topics = topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
         if (found.Errors.FirstOrDefault() is { Value: { } error } missing)
         {
-            throw error.Code == ErrorCode.UnknownTopicOrPartition ? new StreamsException($"The topic {missing.Key} does not exist.", error) : error;
+            if (error.Code == ErrorCode.UnknownTopicOrPartition)
+            {
+                throw new StreamsException($"The topic {missing.Key} does not exist.", error);
+            }
+
+            throw error;
         }
 
-        var partitions = found.Values.SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions.Count)
-            .Select(partition => new TopicPartition(topic.Key, partition))).ToLookup(partition => begins(partition.Topic) == OffsetReset.Latest);
+        var fromLatest = new List<TopicPartition>();
+        var fromEarliest = new List<TopicPartition>();
+        foreach (var (name, topic) in found.Values)
+        {
+            for (var index = 0; index < topic.Partitions.Count; index++)
+            {
+                var partitions = getOffsetReset(name) == OffsetReset.Latest ? fromLatest : fromEarliest;
+                partitions.Add(new TopicPartition(name, index));
+            }
+        }
+
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
-        var positions = (await consumer.EndOffsetsAsync(partitions[true], cancellation)).ToDictionary();
-        foreach (var (partition, offset) in await consumer.BeginningOffsetsAsync(partitions[false], cancellation))
+        var positions = (await consumer.EndOffsetsAsync(fromLatest, cancellation)).ToDictionary();
+        foreach (var (partition, offset) in await consumer.BeginningOffsetsAsync(fromEarliest, cancellation))
         {
             positions.Add(partition, offset);
         }
@@ -45,46 +59,48 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         return positions;
     }
 
-    /// <param name="begins">The next offset to read of each partition.</param>
+    /// <param name="startOffsets">The next offset to read of each partition.</param>
     /// <param name="results">The queue into which the topology's steps put the results for the reader.</param>
     /// <returns>These results, until it is cancelled.</returns>
     /// <exception cref="StreamsException">A record cannot be processed.</exception>
     public async IAsyncEnumerable<T> RunAsync<T>(
-        IReadOnlyDictionary<TopicPartition, long> begins, Queue<T> results, [EnumeratorCancellation] CancellationToken cancellation)
+        IReadOnlyDictionary<TopicPartition, long> startOffsets, Queue<T> results, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var output = new SingleInstanceOutput();
         var errors = new ErrorHandling(options.OnUnreadable, options.OnUnprocessed, _ => { });
-        var context = new TaskContext(application, new TaskId(0, 0), output, options.Time, new Dictionary<string, IStateStore>(),
-            new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped))
-        {
-            Memory = new StateMemory(null, 0, options.ReserveMemory),
-            Watermarks = new Watermarks([.. TimedTopic.Of(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null)]),
-        };
+        var context = CreateContext(output);
         Context = context;
         var task = new StreamTask(topology, Subtopology.Of(topology).SelectMany(subtopology => subtopology.Nodes), context, errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
-        var behind = (await consumer.EndOffsetsAsync(begins.Keys, cancellation)).Where(end => end.Value > begins[end.Key]).ToDictionary();
-        consumer.Assign(begins);
-        foreach (var (partition, offset) in begins)
+        var endOffsets = await consumer.EndOffsetsAsync(startOffsets.Keys, cancellation);
+        var lagging = endOffsets.Where(end => end.Value > startOffsets[end.Key]).ToDictionary();
+        consumer.Assign(startOffsets);
+        foreach (var (partition, offset) in startOffsets)
         {
             task.Read(partition);
             task.QueueOf(partition).BeginAt(offset);
         }
 
-        var queued = context.Memory.CreateSize();
+        var queueReservation = context.Memory.CreateSize();
         var readRecords = 0L;
         var readBytes = 0L;
         task.Open();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var monitor = new UpstreamMonitor(new ApplicationSetup(topology, application, client, options), () => context.Watermarks.All);
-        var watching = monitor.RunAsync(ending.Token);
+        var monitoring = monitor.RunAsync(ending.Token);
         try
         {
             while (true)
             {
                 // Wait for an empty partition until its existing records are read, because they may be earlier than those of the other partitions.
-                while (!MustWait(task, behind) && (Step(task, output, begins) || results.Count + output.Written.Count > 0))
+                while (!MustWait(task, lagging))
                 {
+                    var hasProgressed = Step(task, output, startOffsets);
+                    if (!hasProgressed && results.Count == 0 && output.Written.Count == 0)
+                    {
+                        break;
+                    }
+
                     if (task.NeedsFlush)
                     {
                         task.WriteStores();
@@ -101,9 +117,9 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
                     }
                 }
 
-                if (watching.IsFaulted)
+                if (monitoring.IsFaulted)
                 {
-                    await watching;
+                    await monitoring;
                 }
 
                 if (context.Watermarks.AwaitLookahead)
@@ -126,20 +142,33 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
                 }
 
                 // Records pile up while they wait for the earlier records of another partition.
-                queued?.Set(CountQueued(task) * (readBytes / Math.Max(1, readRecords)));
+                var averageRecordBytes = readBytes / Math.Max(1, readRecords);
+                queueReservation?.Set(CountQueued(task) * averageRecordBytes);
 
-                foreach (var (partition, _) in behind.Where(pair => consumer.Position(pair.Key) >= pair.Value).ToList())
+                foreach (var (partition, _) in lagging.Where(pair => consumer.Position(pair.Key) >= pair.Value).ToList())
                 {
-                    behind.Remove(partition);
+                    lagging.Remove(partition);
                 }
             }
         }
         finally
         {
             await ending.CancelAsync();
-            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await monitoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             task.Close();
         }
+    }
+
+    private TaskContext CreateContext(SingleInstanceOutput output)
+    {
+        var dropped = new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped);
+        var upstreamTopics = TimedTopic.Of(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null);
+        var globalStores = new Dictionary<string, IStateStore>();
+        return new TaskContext(application, new TaskId(0, 0), output, options.Time, globalStores, dropped)
+        {
+            Memory = new StateMemory(null, 0, options.ReserveMemory),
+            Watermarks = new Watermarks([.. upstreamTopics]),
+        };
     }
 
     /// <summary>Processes a record, and does what is due. A watermark must not overtake the records on their way through an internal topic.</summary>
@@ -147,19 +176,28 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     private static bool Step(StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
     {
         var hasProcessed = task.Process();
-        var areUnderWay = task.Context.Watermarks.All.Count > 0
-            && (output.Written.Count > 0 || task.Partitions.Any(partition => task.QueueOf(partition).Count > 0 && !external.ContainsKey(partition)));
-        return (!areUnderWay && task.Punctuate()) || hasProcessed;
+        if (task.Context.Watermarks.All.Count > 0)
+        {
+            var hasInternalRecords = output.Written.Count > 0
+                || task.Partitions.Any(partition => task.QueueOf(partition).Count > 0 && !external.ContainsKey(partition));
+            if (hasInternalRecords)
+            {
+                return hasProcessed;
+            }
+        }
+
+        var hasPunctuated = task.Punctuate();
+        return hasPunctuated || hasProcessed;
     }
 
-    /// <param name="behind">The partitions that have more records than were read.</param>
-    private static bool MustWait(StreamTask task, Dictionary<TopicPartition, long> behind)
+    /// <param name="lagging">The partitions that have more records than were read.</param>
+    private static bool MustWait(StreamTask task, Dictionary<TopicPartition, long> lagging)
     {
-        if (behind.Count > 0)
+        if (lagging.Count > 0)
         {
             foreach (var queue in task.Queues)
             {
-                if (queue.Count == 0 && behind.ContainsKey(queue.Partition))
+                if (queue.Count == 0 && lagging.ContainsKey(queue.Partition))
                 {
                     return true;
                 }
@@ -184,7 +222,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     {
         var partition = new TopicPartition(record.Topic, 0);
         task.Read(partition);
-        task.Add(new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, _written++, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers));
+        var offset = _written++;
+        var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
+        task.Add(new ConsumedRecord<byte[], byte[]>(record.Topic, 0, offset, timestamp, record.Key, record.Value, record.Headers));
     }
 }

@@ -40,20 +40,22 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
     {
         var now = options.Time.GetTimestamp();
         var tasks = new Dictionary<TaskId, TaskState>();
-        foreach (var inputs in (await ListInputsAsync(cancellation)).GroupBy(input => input.Task))
+        var allInputs = await ListInputsAsync(cancellation);
+        foreach (var inputs in allInputs.GroupBy(input => input.Task))
         {
             var state = new TaskState(inputs.Sum(input => input.Position), WaitingSince: null);
-            if (_tasks.TryGetValue(inputs.Key, out var before) && before.Position == state.Position
+            if (_tasks.TryGetValue(inputs.Key, out var previous) && previous.Position == state.Position
                 && await HasRecordsAsync(inputs, cancellation))
             {
-                state = state with { WaitingSince = before.WaitingSince ?? now };
+                state = state with { WaitingSince = previous.WaitingSince ?? now };
             }
 
             tasks[inputs.Key] = state;
         }
 
         _tasks = tasks;
-        return options.Time.GetElapsedTime(tasks.Values.Min(task => task.WaitingSince) ?? now, now);
+        var stalledSince = tasks.Values.Min(task => task.WaitingSince) ?? now;
+        return options.Time.GetElapsedTime(stalledSince, now);
     }
 
     private async Task<List<Input>> ListInputsAsync(CancellationToken cancellation)
@@ -106,8 +108,14 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
     /// <summary>Reads the uncommitted ranges, because offsets alone do not tell records from transaction markers.</summary>
     private async Task<bool> HasRecordsAsync(IEnumerable<Input> inputs, CancellationToken cancellation)
     {
-        foreach (var input in inputs.Where(input => input.Position < input.End && input != _emptyRanges.GetValueOrDefault(input.Partition)))
+        foreach (var input in inputs)
         {
+            var isKnownEmpty = input.Position >= input.End || input == _emptyRanges.GetValueOrDefault(input.Partition);
+            if (isKnownEmpty)
+            {
+                continue;
+            }
+
             await using var consumer = client.CreateConsumer<byte[], byte[]>(options: Probing);
             var starts = await client.Admin.ListOffsetsAsync(
                 new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest }, cancellation: cancellation);
@@ -115,7 +123,8 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
             consumer.Assign(new Dictionary<TopicPartition, long> { [input.Partition] = position });
             while (position < input.End)
             {
-                if ((await consumer.PollAsync(cancellation)).Count > 0)
+                var records = await consumer.PollAsync(cancellation);
+                if (records.Count > 0)
                 {
                     return true;
                 }

@@ -8,15 +8,24 @@ internal static class StandbyPlan
     /// <returns>The tasks that each instance is to copy.</returns>
     public static Dictionary<string, List<TaskId>> Of(ApplicationSetup setup, IEnumerable<MemberDescription> members)
     {
-        var threads = members.Select(member => (member.Partitions, Info: TaskAssignor.InfoOf(member.UserData)))
-            .Where(thread => thread.Info is not null).GroupBy(thread => thread.Info!.Instance).ToList();
-        var instances = threads.ToDictionary(
-            instance => instance.Key,
-            instance => (
-                Runs: (IReadOnlySet<TaskId>)instance.SelectMany(thread => thread.Partitions).Select(setup.TaskOf)
-                    .Where(task => setup.HasState(setup.Subtopologies.First(subtopology => subtopology.Id == task.Subtopology))).ToHashSet(),
-                Copies: (IReadOnlySet<TaskId>)instance.SelectMany(thread => thread.Info!.Copies).ToHashSet()));
-        return Of(instances, setup.Options.StandbyReplicas, threads.ToDictionary(instance => instance.Key, instance => instance.First().Info!.Tags));
+        var threadsByInstance = members
+            .Select(member => (member.Partitions, Info: TaskAssignor.InfoOf(member.UserData)))
+            .Where(thread => thread.Info is not null)
+            .GroupBy(thread => thread.Info!.Instance);
+        var instances = new Dictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)>();
+        var tags = new Dictionary<string, IReadOnlyCollection<string>>();
+        foreach (var threads in threadsByInstance)
+        {
+            var activeTasks = threads.SelectMany(thread => thread.Partitions).Select(setup.TaskOf).Where(IsStateful).ToHashSet();
+            var standbyTasks = threads.SelectMany(thread => thread.Info!.Copies).ToHashSet();
+            instances.Add(threads.Key, (activeTasks, standbyTasks));
+            tags.Add(threads.Key, threads.First().Info!.Tags);
+        }
+
+        return Of(instances, setup.Options.StandbyReplicas, tags);
+
+        bool IsStateful(TaskId task) =>
+            setup.HasState(setup.Subtopologies.First(subtopology => subtopology.Id == task.Subtopology));
     }
 
     /// <param name="instances">Each with the tasks that it runs and those that it copies already.</param>
@@ -27,26 +36,29 @@ internal static class StandbyPlan
         IReadOnlyDictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)> instances, int copies,
         IReadOnlyDictionary<string, IReadOnlyCollection<string>>? tags = null)
     {
-        IReadOnlyCollection<string> TagsOf(string instance) => tags?.GetValueOrDefault(instance) ?? [];
+        IReadOnlyCollection<string> GetTags(string instance) => tags?.GetValueOrDefault(instance) ?? [];
         var plan = instances.ToDictionary(instance => instance.Key, _ => new List<TaskId>());
         var tasks = instances.Values.SelectMany(instance => instance.Runs).Distinct().OrderBy(task => task.Subtopology)
             .ThenBy(task => task.Partition).ToList();
-        var perTask = Math.Min(copies, instances.Count - 1);
-        var fairShare = (int)Math.Ceiling(tasks.Count * perTask / (double)instances.Count);
+        var copiesPerTask = Math.Min(copies, instances.Count - 1);
+        var fairShare = (int)Math.Ceiling(tasks.Count * copiesPerTask / (double)instances.Count);
         foreach (var task in tasks)
         {
-            var others = plan.Keys.Where(instance => !instances[instance].Runs.Contains(task)).ToList();
-            var covered = plan.Keys.Except(others).SelectMany(TagsOf).ToHashSet();
-            for (var left = Math.Min(perTask, others.Count); left > 0; left--)
+            var candidates = plan.Keys.Where(instance => !instances[instance].Runs.Contains(task)).ToList();
+            var coveredTags = plan.Keys.Except(candidates).SelectMany(GetTags).ToHashSet();
+            for (var remaining = Math.Min(copiesPerTask, candidates.Count); remaining > 0; remaining--)
             {
-                // Prefer a place that does not have the state yet, so that one outage does not take all of it. Then prefer an instance that already
-                // has a copy, because it need not restore it, and then the instance with the fewest copies.
-                var chosen = others.OrderByDescending(instance => TagsOf(instance).Count(tag => !covered.Contains(tag)))
+                // Prefer tags, such as a zone, that do not have the state yet, so that one outage does not take all of it.
+                // Then prefer an instance that already has a copy and need not restore it, and then the fewest copies.
+                var chosen = candidates
+                    .OrderByDescending(instance => GetTags(instance).Count(tag => !coveredTags.Contains(tag)))
                     .ThenByDescending(instance => instances[instance].Copies.Contains(task) && plan[instance].Count < fairShare)
-                    .ThenBy(instance => plan[instance].Count).ThenBy(instance => instance, StringComparer.Ordinal).First();
+                    .ThenBy(instance => plan[instance].Count)
+                    .ThenBy(instance => instance, StringComparer.Ordinal)
+                    .First();
                 plan[chosen].Add(task);
-                others.Remove(chosen);
-                covered.UnionWith(TagsOf(chosen));
+                candidates.Remove(chosen);
+                coveredTags.UnionWith(GetTags(chosen));
             }
         }
 

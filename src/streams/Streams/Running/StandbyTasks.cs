@@ -41,10 +41,16 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     public IReadOnlyCollection<StreamTask> Planned { get; private set; } = [];
 
     /// <summary>The data that this instance sends to the group.</summary>
-    public SubscriptionInfo Describe() => new(setup.Instance, setup.Options.ApplicationServer, _tasks, _reported = _ready)
+    public SubscriptionInfo Describe()
     {
-        Tags = [.. setup.Options.Tags.Select(SubscriptionInfo.TagOf)],
-    };
+        var tasks = _tasks;
+        var caughtUpTasks = _ready;
+        _reported = caughtUpTasks;
+        return new(setup.Instance, setup.Options.ApplicationServer, tasks, caughtUpTasks)
+        {
+            Tags = [.. setup.Options.Tags.Select(SubscriptionInfo.TagOf)],
+        };
+    }
 
     /// <summary>Whether a copy lacks no more than <see cref="StreamsOptions.AcceptableLag"/>.</summary>
     public bool IsReady(TaskId task) => _ready.Contains(task);
@@ -70,8 +76,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                 await PlanAsync(stopping);
             }
 
-            var progress = Progress;
-            var ready = _ready;
+            var previousProgress = Progress;
+            var previouslyCaughtUp = _ready;
             await _mutex.WaitAsync(stopping);
             try
             {
@@ -82,11 +88,12 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                 _mutex.Release();
             }
 
-            if (!progress.SequenceEqual(Progress) || !ready.SequenceEqual(_ready))
+            if (!previousProgress.SequenceEqual(Progress) || !previouslyCaughtUp.SequenceEqual(_ready))
             {
                 setup.Changed.Notify();
             }
 
+            // Once all copies have caught up, a rebalance can move their tasks here.
             if (_hasFewTasks && _ready.Count == _tasks.Count && _ready.Except(_reported).Any())
             {
                 _hasFewTasks = false;
@@ -107,7 +114,13 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         await _mutex.WaitAsync(cancellation);
         try
         {
-            return tasks.Where(_copies.ContainsKey).ToDictionary(task => task, Remove);
+            var copies = new Dictionary<TaskId, ThreadTask>();
+            foreach (var task in tasks.Where(_copies.ContainsKey))
+            {
+                copies.Add(task, Remove(task));
+            }
+
+            return copies;
         }
         finally
         {
@@ -135,8 +148,11 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         {
             var starts = await consumer.BeginningOffsetsAsync(added, stopping);
             consumer.AssignMore(added);
-            added.ForEach(
-                partition => consumer.Seek(partition, Math.Max(starts[partition], _stores[partition].Copy.Positions.GetValueOrDefault(partition))));
+            foreach (var partition in added)
+            {
+                var copiedOffset = _stores[partition].Copy.Positions.GetValueOrDefault(partition);
+                consumer.Seek(partition, Math.Max(starts[partition], copiedOffset));
+            }
         }
 
         if (_stores.Count == 0)
@@ -152,16 +168,49 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             copy.Positions[record.TopicPartition] = record.Offset + 1;
         }
 
-        Progress =
-        [
-            .. from one in _stores
-               let position = consumer.Position(one.Key)
-               let lag = consumer.Lag(one.Key)
-               where position is not null && lag is not null
-               select new RestoreProgress(one.Value.Store.Name, one.Key.Partition, 0, position.Value, position.Value + lag.Value),
-        ];
-        _ready = [.. _copies.Where(copy => copy.Value.LoggedStores(setup)
-            .Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag)).Select(copy => copy.Key)];
+        PublishProgress(consumer);
+    }
+
+    private void PublishProgress(Consumer<byte[], byte[]> consumer)
+    {
+        var progress = new List<RestoreProgress>();
+        foreach (var (partition, (_, store)) in _stores)
+        {
+            var position = consumer.Position(partition);
+            var lag = consumer.Lag(partition);
+            if (position is not null && lag is not null)
+            {
+                progress.Add(new RestoreProgress(store.Name, partition.Partition, 0, position.Value, position.Value + lag.Value));
+            }
+        }
+
+        Progress = [.. progress];
+        _ready = [.. _copies.Where(copy => IsCaughtUp(copy.Value)).Select(copy => copy.Key)];
+
+        bool IsCaughtUp(ThreadTask copy) =>
+            copy.LoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag);
+    }
+
+    /// <summary>Whether a thread of another instance has at least two tasks more than a thread of this one.</summary>
+    private bool IsUnderloaded(IEnumerable<MemberDescription> members)
+    {
+        var fewestHere = int.MaxValue;
+        var mostElsewhere = 0;
+        foreach (var member in members)
+        {
+            var isHere = TaskAssignor.InfoOf(member.UserData)?.Instance == setup.Instance;
+            var taskCount = member.Partitions.Select(setup.TaskOf).Distinct().Count();
+            if (isHere)
+            {
+                fewestHere = Math.Min(fewestHere, taskCount);
+            }
+            else
+            {
+                mostElsewhere = Math.Max(mostElsewhere, taskCount);
+            }
+        }
+
+        return fewestHere < mostElsewhere - 1;
     }
 
     private async Task PlanAsync(CancellationToken stopping)
@@ -175,28 +224,28 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             return;
         }
 
-        var counts = group.Members.ToLookup(member => TaskAssignor.InfoOf(member.UserData)?.Instance == setup.Instance,
-            member => member.Partitions.Select(setup.TaskOf).Distinct().Count());
-        _hasFewTasks = counts[true].DefaultIfEmpty(int.MaxValue).Min() < counts[false].DefaultIfEmpty(0).Max() - 1;
+        _hasFewTasks = IsUnderloaded(group.Members);
         var planned = StandbyPlan.Of(setup, group.Members).GetValueOrDefault(setup.Instance) ?? [];
         await _mutex.WaitAsync(stopping);
         try
         {
-            foreach (var gone in _copies.Keys.Except(planned).ToList())
+            foreach (var obsolete in _copies.Keys.Except(planned).ToList())
             {
-                Remove(gone).Task.CloseStores();
+                Remove(obsolete).Task.CloseStores();
             }
 
             foreach (var added in planned.Except(_copies.Keys).ToList())
             {
-                var copy = _copies[added] = factory.Create(added);
+                var copy = factory.Create(added);
+                _copies[added] = copy;
                 foreach (var (partition, store) in copy.LoggedStores(setup))
                 {
                     _stores.Add(partition, (copy, store));
                 }
             }
 
-            (_tasks, Planned) = ([.. _copies.Keys], [.. _copies.Values.Select(copy => copy.Task)]);
+            _tasks = [.. _copies.Keys];
+            Planned = [.. _copies.Values.Select(copy => copy.Task)];
         }
         finally
         {
@@ -216,7 +265,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             _left.Add(partition);
         }
 
-        (_tasks, _ready) = ([.. _copies.Keys], [.. _ready.Where(_copies.ContainsKey)]);
+        _tasks = [.. _copies.Keys];
+        _ready = [.. _ready.Where(_copies.ContainsKey)];
         return copy;
     }
 

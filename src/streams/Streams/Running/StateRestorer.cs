@@ -8,11 +8,13 @@ namespace Milena.Streams;
 /// <summary>Restores the stores of tasks from their changelogs.</summary>
 internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposable
 {
+    private const int MaxConcurrentRestores = 4;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Limits the concurrent restores, because each has its own connections.</summary>
-    private readonly SemaphoreSlim _turns = new(4);
+    private readonly SemaphoreSlim _turns = new(MaxConcurrentRestores);
 
     private readonly ConcurrentDictionary<TopicPartition, RestoreProgress> _running = new();
 
@@ -37,8 +39,8 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         {
             await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores, values: HeadroomBytes.Instance);
             // Restore up to the high watermark, not the last stable offset, because the markers of a committed transaction may not have arrived yet.
-            await using var all = setup.Client.CreateConsumer<byte[], byte[]>();
-            var ends = await all.EndOffsetsAsync(stores.Keys, cancellation);
+            await using var uncommittedReader = setup.Client.CreateConsumer<byte[], byte[]>();
+            var ends = await uncommittedReader.EndOffsetsAsync(stores.Keys, cancellation);
             var starts = await consumer.BeginningOffsetsAsync(stores.Keys, cancellation);
             await Local.LoadAsync(task, starts, ends, cancellation);
             foreach (var (partition, store) in stores)
@@ -84,12 +86,12 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
     private async Task ReadAsync(Consumer<byte[], byte[]> consumer, Dictionary<TopicPartition, IManagedStore> stores, CancellationToken cancellation)
     {
-        var left = stores.Keys.Where(partition => !_running[partition].IsComplete)
+        var incomplete = stores.Keys.Where(partition => !_running[partition].IsComplete)
             .ToDictionary(partition => partition, partition => _running[partition].Start);
-        consumer.Assign(left);
-        var begun = setup.Options.Time.GetTimestamp();
+        consumer.Assign(incomplete);
+        var startedAt = setup.Options.Time.GetTimestamp();
         var reportedAt = setup.Options.Time.GetTimestamp();
-        while (left.Count > 0)
+        while (incomplete.Count > 0)
         {
             foreach (var record in await consumer.NextBatchAsync(Timeout, cancellation))
             {
@@ -97,23 +99,28 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
             }
 
             consumer.VisitRemaining(partition => VisitorOf(stores[partition]));
-            var isTime = setup.Options.Time.GetElapsedTime(reportedAt) >= ReportInterval;
-            reportedAt = isTime ? setup.Options.Time.GetTimestamp() : reportedAt;
-            foreach (var partition in left.Keys.ToList())
+            var isReportDue = setup.Options.Time.GetElapsedTime(reportedAt) >= ReportInterval;
+            if (isReportDue)
+            {
+                reportedAt = setup.Options.Time.GetTimestamp();
+            }
+
+            foreach (var partition in incomplete.Keys.ToList())
             {
                 var progress = _running[partition];
                 if (consumer.Position(partition) is { } position && position > progress.Position)
                 {
-                    ReportProgress(partition, progress = progress with { Position = Math.Min(position, progress.End) });
+                    progress = progress with { Position = Math.Min(position, progress.End) };
+                    ReportProgress(partition, progress);
                 }
 
                 if (progress.IsComplete)
                 {
-                    left.Remove(partition);
+                    incomplete.Remove(partition);
                     Restored(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.End - progress.Start,
-                        setup.Options.Time.GetElapsedTime(begun));
+                        setup.Options.Time.GetElapsedTime(startedAt));
                 }
-                else if (isTime)
+                else if (isReportDue)
                 {
                     Restoring(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.Share, progress.Position, progress.End);
                 }

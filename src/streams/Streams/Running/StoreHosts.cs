@@ -8,7 +8,7 @@ namespace Milena.Streams;
 public sealed record StoreHost(string? Address, bool IsHere);
 
 /// <summary>The instances that have the state of a key.</summary>
-/// <param name="Partition">The key's partition; null while the group does not tell.</param>
+/// <param name="Partition">The key's partition; null while no member of the group has a partition of the store's topics.</param>
 /// <param name="Active">The instance that runs its task; null while none does.</param>
 /// <param name="Copies">The instances that keep standby copies of it. A copy may still be catching up.</param>
 public sealed record KeyHosts(int? Partition, StoreHost? Active, IReadOnlyList<StoreHost> Copies);
@@ -43,27 +43,39 @@ public static class StoreHosts
         var subtopology = setup.Subtopologies.FirstOrDefault(subtopology => subtopology.Stores.Contains(store))
             ?? throw new StreamsException($"The application {application.ApplicationId} has no state store '{store}'.");
         var group = await setup.Client.Admin.DescribeGroupAsync(application.ApplicationId, cancellation: cancellation);
-        var topics = setup.TopicsOf(
-            subtopology, group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct()).ToList();
+        var assignedTopics = group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct();
+        var topics = setup.TopicsOf(subtopology, assignedTopics).ToList();
         if (topics.Count == 0)
         {
             return new KeyHosts(null, null, []);
         }
 
-        var partitions = (await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation)).Values.Values.Max(
-            topic => topic.Partitions.Count);
+        var described = await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
+        var partitionCount = described.Values.Values.Max(topic => topic.Partitions.Count);
         keys ??= setup.Topology.Stores[store].Keys as ISerde<TKey> ?? SerdeSource.Default.For<TKey>();
         using var bytes = new SerdeBytes<TKey>(keys, topics[0], isKey: true).Write(key);
-        var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, true, partitions);
-        var member = group.Members.FirstOrDefault(member =>
+        var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, true, partitionCount);
+
+        var owner = group.Members.FirstOrDefault(member =>
             member.Partitions.Any(assigned => assigned.Partition == partition && topics.Contains(assigned.Topic)));
-        var plan = withCopies && setup.Options.StandbyReplicas > 0 && setup.HasState(subtopology) ? StandbyPlan.Of(setup, group.Members) : [];
-        var copies = group.Members.Select(other => TaskAssignor.InfoOf(other.UserData)).OfType<SubscriptionInfo>()
-            .DistinctBy(info => info.Instance).Where(info => plan.TryGetValue(info.Instance, out var tasks)
-                && tasks.Exists(task => (task.Subtopology, task.Partition) == (subtopology.Id, partition)));
-        return new KeyHosts(
-            partition,
-            member is null ? null : new StoreHost(TaskAssignor.InfoOf(member.UserData)?.Address, application.IsMember(member.Id)),
-            [.. copies.Select(info => new StoreHost(info.Address, info.Instance == setup.Instance))]);
+        StoreHost? activeHost = null;
+        if (owner is not null)
+        {
+            activeHost = new StoreHost(TaskAssignor.InfoOf(owner.UserData)?.Address, application.IsMember(owner.Id));
+        }
+
+        var needsStandbys = withCopies && setup.Options.StandbyReplicas > 0 && setup.HasState(subtopology);
+        var plan = needsStandbys ? StandbyPlan.Of(setup, group.Members) : [];
+        var standbyHosts = group.Members
+            .Select(member => TaskAssignor.InfoOf(member.UserData))
+            .OfType<SubscriptionInfo>()
+            .DistinctBy(info => info.Instance)
+            .Where(HasStandbyOfKey)
+            .Select(info => new StoreHost(info.Address, info.Instance == setup.Instance));
+        return new KeyHosts(partition, activeHost, [.. standbyHosts]);
+
+        bool HasStandbyOfKey(SubscriptionInfo info) =>
+            plan.TryGetValue(info.Instance, out var tasks)
+            && tasks.Exists(task => task.Subtopology == subtopology.Id && task.Partition == partition);
     }
 }

@@ -59,8 +59,11 @@ public static class StoreLookups
         CancellationToken cancellation = default) =>
         QueryAsync(application, store, key, (IReadOnlySessionStore<TKey, TValue> table) => IfAny(table.Fetch(key, from, to)), cancellation);
 
-    private static StoreResult<IReadOnlyList<T>>? IfAny<T>(IEnumerable<T> entries) =>
-        entries.ToList() is { Count: > 0 } found ? new(StoreResultKind.Found, found) : null;
+    private static StoreResult<IReadOnlyList<T>>? IfAny<T>(IEnumerable<T> entries)
+    {
+        var found = entries.ToList();
+        return found.Count > 0 ? new(StoreResultKind.Found, found) : null;
+    }
 
     /// <param name="read">Returns null if one partition's store lacks the key.</param>
     private static async Task<StoreResult<T>> QueryAsync<TKey, TStore, T>(
@@ -73,29 +76,41 @@ public static class StoreLookups
             if (application.Setup.Topology.Stores[name].IsGlobal)
             {
                 application.CheckWhole(name, withCopies: false);
-                return read(StoreQueries.As<TStore>(application.StoresOf(name, withCopies: false).Single())) ?? new(StoreResultKind.Absent);
+                var globalStore = application.StoresOf(name, withCopies: false).Single();
+                return read(StoreQueries.As<TStore>(globalStore)) ?? new(StoreResultKind.Absent);
             }
 
             var searched = application.TasksWith(name).ToList();
-            if (searched.Select(task => read(StoreQueries.As<TStore>(task.Stores[name])))
-                .FirstOrDefault(response => response is not null) is { } found)
+            foreach (var task in searched)
             {
-                return found;
+                if (read(StoreQueries.As<TStore>(task.Stores[name])) is { } found)
+                {
+                    return found;
+                }
             }
 
             application.CheckStarted(name);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            limit.CancelAfter(Timeout);
-            var (partition, host, _) = await application.LocateAsync(name, key, keys: null, withCopies: false, limit.Token);
-            // A task that is still here was open during the search, so its store has not lacked the key because it was closed.
-            return host switch
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            deadline.CancelAfter(Timeout);
+            var (partition, host, _) = await application.LocateAsync(name, key, keys: null, withCopies: false, deadline.Token);
+            if (host is null)
             {
-                { IsHere: false } => new(StoreResultKind.Elsewhere, Address: host.Address),
-                not null when searched.Intersect(application.TasksWith(name)).Any(task => task.Id.Partition == partition) =>
-                    new(StoreResultKind.Absent),
-                not null => NotReady($"The application {application.ApplicationId} still fetches partition {partition} of the state store '{name}'."),
-                null => NotReady($"The application {application.ApplicationId} is rebalancing, and no instance has the key now."),
-            };
+                return NotReady($"The application {application.ApplicationId} is rebalancing, and no instance has the key now.");
+            }
+
+            if (!host.IsHere)
+            {
+                return new(StoreResultKind.Elsewhere, Address: host.Address);
+            }
+
+            // A closed store looks empty. A task that is still here was open during the search, so its miss is real.
+            var stillOpen = searched.Intersect(application.TasksWith(name));
+            if (stillOpen.Any(task => task.Id.Partition == partition))
+            {
+                return new(StoreResultKind.Absent);
+            }
+
+            return NotReady($"The application {application.ApplicationId} still fetches partition {partition} of the state store '{name}'.");
         }
         catch (StateNotReadyException e)
         {

@@ -98,7 +98,11 @@ internal sealed class StreamThread(
             _state = State.Stopped;
             changed();
             await reading.CancelAsync();
-            await ((Task?)_read ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_read is Task pendingRead)
+            {
+                await pendingRead.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             try
             {
                 await clients.Consumer.DisposeAsync();
@@ -148,17 +152,25 @@ internal sealed class StreamThread(
     private ThreadClients CreateClients(Producer producer)
     {
         var output = new ProducerOutput(setup.Client, producer, setup.Options.ExactlyOnce, Produced, setup.Options.Traffic);
-        var consumer = setup.Client.CreateConsumer(setup.ApplicationId, setup.Reading with
+        var consumerOptions = setup.Reading with
         {
             AutoCommitInterval = TimeSpan.Zero,
             Assignors = [new TaskAssignor(setup, topics, Describe)],
             OffsetReset = setup.Options.OffsetReset,
             InstanceId = _member.Name,
-        }, _bytes, _bytes);
+        };
+        var consumer = setup.Client.CreateConsumer(setup.ApplicationId, consumerOptions, _bytes, _bytes);
         var membership = new MembershipCheck(setup, () => MemberId);
-        Commits commits = setup.Options.ExactlyOnce
-            ? new TransactionalCommits(setup, consumer, producer, output, _processed, membership)
-            : new PlainCommits(setup, consumer, producer, output, _processed, membership);
+        Commits commits;
+        if (setup.Options.ExactlyOnce)
+        {
+            commits = new TransactionalCommits(setup, consumer, producer, output, _processed, membership);
+        }
+        else
+        {
+            commits = new PlainCommits(setup, consumer, producer, output, _processed, membership);
+        }
+
         return new ThreadClients(consumer, producer, output, commits, membership);
     }
 
@@ -166,8 +178,11 @@ internal sealed class StreamThread(
     /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported, because other
     /// instances plan by them.
     /// </summary>
-    private SubscriptionInfo Describe() =>
-        setup.Options.StandbyReplicas > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
+    private SubscriptionInfo Describe()
+    {
+        var info = standbys.Describe();
+        return setup.Options.StandbyReplicas > 0 ? info : info with { Copies = restorer.Local.Tasks() };
+    }
 
     private RebalanceCallbacks CallbacksFor(TaskManager tasks, CancellationToken ending) => new()
     {
@@ -207,9 +222,10 @@ internal sealed class StreamThread(
         var names = sources.SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct().ToList();
         if (sources.Exists(source => source.Pattern is not null))
         {
-            var patterns = names.Select(name => $"^{Regex.Escape(name)}$")
-                .Concat(sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.Embedded));
-            _consumer!.Subscribe(new Regex(string.Join('|', patterns.Select(pattern => $"(?:{pattern})"))), callbacks);
+            var namePatterns = names.Select(name => $"^{Regex.Escape(name)}$");
+            var sourcePatterns = sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.Embedded);
+            var alternatives = namePatterns.Concat(sourcePatterns).Select(pattern => $"(?:{pattern})");
+            _consumer!.Subscribe(new Regex(string.Join('|', alternatives)), callbacks);
         }
         else
         {
@@ -256,7 +272,7 @@ internal sealed class StreamThread(
             }
             catch (Exception e) when (e is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                // Within the turn, because a rebalance callback that is waiting for it would commit the failed work.
+                // Do this under the mutex, because a rebalance callback that waits for it would commit the failed work.
                 tasks.MarkWorkFailed();
                 await executor.HandleFailureAsync(e);
                 throw;

@@ -90,14 +90,23 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         {
             lock (_lock)
             {
-                return (_stopping.IsCancellationRequested, _hasEnded, Failure) switch
+                if (_hasEnded)
                 {
-                    (_, true, not null) => StreamsState.Failed,
-                    (_, true, _) => StreamsState.Stopped,
-                    (true, _, _) => StreamsState.Stopping,
-                    _ when _threads.Count == 0 || !_threads.All(thread => thread.HasJoined) => StreamsState.Starting,
-                    _ => _threads.All(thread => thread.Tasks.All(task => task.IsAnnounced)) ? StreamsState.Running : StreamsState.Restoring,
-                };
+                    return Failure is null ? StreamsState.Stopped : StreamsState.Failed;
+                }
+
+                if (_stopping.IsCancellationRequested)
+                {
+                    return StreamsState.Stopping;
+                }
+
+                if (_threads.Count == 0 || !_threads.All(thread => thread.HasJoined))
+                {
+                    return StreamsState.Starting;
+                }
+
+                var areAllTasksOpen = _threads.All(thread => thread.Tasks.All(task => task.IsAnnounced));
+                return areAllTasksOpen ? StreamsState.Running : StreamsState.Restoring;
             }
         }
     }
@@ -175,13 +184,19 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         var state = State;
         if (state is StreamsState.Stopping or StreamsState.Stopped or StreamsState.Failed)
         {
+            var reason = Failure is null ? "" : $" ({Failure.Message})";
             throw new StateNotReadyException(
-                $"The application {ApplicationId} has ended{(Failure is null ? "" : $" ({Failure.Message})")}, and its state store '{name}' with it.",
-                state, Failure);
+                $"The application {ApplicationId} has ended{reason}, and its state store '{name}' with it.", state, Failure);
+        }
+
+        if (state != StreamsState.Starting)
+        {
+            return;
         }
 
         // Global stores are loaded completely before the threads start.
-        if (state == StreamsState.Starting && !(_threads.Count > 0 && _setup.Topology.Stores[name].IsGlobal))
+        var isLoadedGlobalStore = _threads.Count > 0 && _setup.Topology.Stores[name].IsGlobal;
+        if (!isLoadedGlobalStore)
         {
             throw new StateNotReadyException(
                 $"The application {ApplicationId} does not know yet which part of the state store '{name}' it has: "
@@ -209,8 +224,13 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 StreamsState.Restoring);
         }
 
-        if (withCopies && CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition)
-            .Order().ToList() is { Count: > 0 } copying)
+        if (!withCopies)
+        {
+            return;
+        }
+
+        var copying = CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition).Order().ToList();
+        if (copying.Count > 0)
         {
             throw new StateNotReadyException(
                 $"The application {ApplicationId} still copies the partitions {string.Join(", ", copying)} of the state store '{name}'.",
@@ -220,9 +240,21 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>The stores of a name that tasks of this instance have now.</summary>
     /// <param name="withCopies">Whether to include standby copies.</param>
-    internal IEnumerable<IStateStore> StoresOf(string name, bool withCopies) => _global.Stores.TryGetValue(name, out var global)
-        ? [global]
-        : TasksWith(name).Concat(withCopies ? CopiesOf(name) : []).Select(task => task.Stores[name]);
+    internal IEnumerable<IStateStore> StoresOf(string name, bool withCopies)
+    {
+        if (_global.Stores.TryGetValue(name, out var globalStore))
+        {
+            return [globalStore];
+        }
+
+        var tasks = TasksWith(name);
+        if (withCopies)
+        {
+            tasks = tasks.Concat(CopiesOf(name));
+        }
+
+        return tasks.Select(task => task.Stores[name]);
+    }
 
     /// <summary>Whether this instance has a standby copy of a task, and it lacks no more than the acceptable lag.</summary>
     internal bool HasCopy(TaskId task) => _standbys?.IsReady(task) == true;
@@ -233,9 +265,13 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             .Where(task => task.Stores.ContainsKey(store));
 
     /// <summary>Copies of tasks that this instance does not run itself.</summary>
-    internal IEnumerable<StreamTask> CopiesOf(string name) =>
-        (_standbys?.Planned
-            ?? []).Where(copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
+    internal IEnumerable<StreamTask> CopiesOf(string name)
+    {
+        var planned = _standbys?.Planned ?? [];
+        return planned.Where(copy => copy.Stores.ContainsKey(name) && !IsActiveTask(copy.Id));
+    }
+
+    private bool IsActiveTask(TaskId id) => _threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == id));
 
     /// <exception cref="StreamsException">The application has ended before.</exception>
     private async Task WhenAsync(Func<bool> isReached, CancellationToken cancellation)
@@ -245,7 +281,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             var changed = _stateChanged.Next();
             if (State is StreamsState.Failed or StreamsState.Stopped or StreamsState.Stopping)
             {
-                throw new StreamsException($"The application {ApplicationId} has ended{(Failure is null ? "." : $": {Failure.Message}")}", Failure);
+                var ending = Failure is null ? "." : $": {Failure.Message}";
+                throw new StreamsException($"The application {ApplicationId} has ended{ending}", Failure);
             }
 
             if (isReached())
@@ -282,28 +319,31 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         await begins.WaitAsync(stopping);
         await KeepTryingAsync(() => _topics.PrepareAsync(stopping), IsUnreachable, NotReady);
         stopping.ThrowIfCancellationRequested();
-        var complete = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var globalTablesLoaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         // Do not retry once the global tables are loaded: tasks then use their stores, and a retry would replace them.
-        var global = KeepTryingAsync(() => _global.RunAsync(complete, stopping), e => IsUnreachable(e) && !complete.Task.IsCompleted, NotReady);
-        await Task.WhenAny(complete.Task, global);
-        if (!complete.Task.IsCompleted)
+        var globalTablesLoop = KeepTryingAsync(() => _global.RunAsync(globalTablesLoaded, stopping), e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted, NotReady);
+        await Task.WhenAny(globalTablesLoaded.Task, globalTablesLoop);
+        if (!globalTablesLoaded.Task.IsCompleted)
         {
             return;
         }
 
         var factory = new TaskFactory(_setup, _global.Stores);
-        using var standbys = _standbys = new StandbyTasks(_setup, factory, () => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin());
-        IEnumerable<Watermark> Watermarks() => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All);
-        var writers = new WriterMonitor(_setup, () => Watermarks().Where(watermark => watermark.Topic.Sink is not null));
-        var upstream = new UpstreamMonitor(_setup, () => Watermarks().Where(watermark => watermark.Topic.Sink is null));
+        void TriggerRebalance() => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin();
+        using var standbys = new StandbyTasks(_setup, factory, TriggerRebalance);
+        _standbys = standbys;
+
+        IEnumerable<Watermark> GetWatermarks() => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All);
+        var writerMonitor = new WriterMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is not null));
+        var upstreamMonitor = new UpstreamMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is null));
         await Task.WhenAll(
         [
             RunThreadsAsync(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed)),
             KeepTryingAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
-            KeepTryingAsync(() => writers.RunAsync(stopping), _ => true, NotWatching),
-            KeepTryingAsync(() => upstream.RunAsync(stopping), _ => true, NotWatching),
+            KeepTryingAsync(() => writerMonitor.RunAsync(stopping), _ => true, NotWatching),
+            KeepTryingAsync(() => upstreamMonitor.RunAsync(stopping), _ => true, NotWatching),
             KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
-            global,
+            globalTablesLoop,
         ]);
     }
 
@@ -331,7 +371,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 }
                 else if (runs.Count > wanted)
                 {
-                    await EndAsync(runs.Pop());
+                    await StopThreadAsync(runs.Pop());
                     await _threads[^1].RetireAsync();
                     foreach (var thread in _threads)
                     {
@@ -352,9 +392,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             Fail(e);
         }
 
-        await Task.WhenAll(runs.Select(EndAsync));
+        await Task.WhenAll(runs.Select(StopThreadAsync));
 
-        static async Task EndAsync((Task Ended, CancellationTokenSource Removing) run)
+        static async Task StopThreadAsync((Task Ended, CancellationTokenSource Removing) run)
         {
             using var removing = run.Removing;
             await removing.CancelAsync();
@@ -372,31 +412,43 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     private Task KeepRunningAsync(StreamThread thread, CancellationToken stopping)
     {
-        var isFirst = true;
-        return KeepTryingAsync(
-            async () =>
-            {
-                if (!isFirst)
-                {
-                    // Check the topics again, because a change in them may have caused the failure.
-                    await _topics.PrepareAsync(stopping);
-                }
+        var isFirstRun = true;
+        return KeepTryingAsync(RunThreadOnceAsync, ShouldRestartThread, Restarting, stopping);
 
-                isFirst = false;
-                try
-                {
-                    await thread.RunAsync(stopping);
-                }
-                catch when (!stopping.IsCancellationRequested)
-                {
-                    Interlocked.Increment(ref _failedThreads);
-                    throw;
-                }
-            },
-            e => IsUnreachable(e) || e is TasksTakenException or MissedTombstonesException
-                || (_setup.Options.ExactlyOnce && TransactionalCommits.IsTransient(e)) || _setup.Options.OnFailure(e) == FailureResponse.Restart,
-            Restarting,
-            stopping);
+        async Task RunThreadOnceAsync()
+        {
+            if (!isFirstRun)
+            {
+                // Check the topics again, because a change in them may have caused the failure.
+                await _topics.PrepareAsync(stopping);
+            }
+
+            isFirstRun = false;
+            try
+            {
+                await thread.RunAsync(stopping);
+            }
+            catch when (!stopping.IsCancellationRequested)
+            {
+                Interlocked.Increment(ref _failedThreads);
+                throw;
+            }
+        }
+    }
+
+    private bool ShouldRestartThread(Exception error)
+    {
+        if (IsUnreachable(error) || error is TasksTakenException or MissedTombstonesException)
+        {
+            return true;
+        }
+
+        if (_setup.Options.ExactlyOnce && TransactionalCommits.IsTransient(error))
+        {
+            return true;
+        }
+
+        return _setup.Options.OnFailure(error) == FailureResponse.Restart;
     }
 
     /// <summary>Whether the cluster may respond later.</summary>
@@ -404,19 +456,19 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <param name="ending">Ends the loop; null if it ends with the application.</param>
     private Task KeepTryingAsync(
-        Func<Task> run, Func<Exception, bool> mayTryAgain, Action<ILogger, Exception, string, TimeSpan> tell, CancellationToken? ending = null)
+        Func<Task> run, Func<Exception, bool> canRetry, Action<ILogger, Exception, string, TimeSpan> logRetry, CancellationToken? ending = null)
     {
         var stopping = ending ?? _stopping.Token;
-        var loop = SupervisedLoop.Restarts(Report).Unless(error => !mayTryAgain(error), Fail)
+        var loop = SupervisedLoop.Restarts(ReportRetry).Unless(error => !canRetry(error), Fail)
             .WithBackoff(MinBackoff, MaxBackoff, _setup.Options.Time).On(_scheduler);
         // The outer loop is needed because the user's failure handler may throw too.
         return SupervisedLoop.Ends(Fail).Start(() => loop.RunAsync(run, stopping), stopping);
 
-        void Report(Exception error, TimeSpan pause)
+        void ReportRetry(Exception error, TimeSpan pause)
         {
             _lastRetriedError = error;
             _setup.Changed.Notify();
-            tell(_setup.Logger, error, ApplicationId, pause);
+            logRetry(_setup.Logger, error, ApplicationId, pause);
         }
     }
 
@@ -424,7 +476,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     {
         lock (_lock)
         {
-            _lastRetriedError = State == StreamsState.Running ? null : _lastRetriedError;
+            if (State == StreamsState.Running)
+            {
+                _lastRetriedError = null;
+            }
         }
 
         _stateChanged.Notify();
