@@ -28,36 +28,44 @@ public static class StreamsMetrics
     private static Meter CreateMeter()
     {
         var meter = new Meter("Milena.Streams");
-        Count($"{Thread}process", "record", "Records that were processed", thread => thread.Processed);
-        Count($"{Thread}commit", "commit", "Commits", thread => thread.Committed);
-        Count($"{Topic}records-produced", "record", "Records that were written to topics other than changelogs", thread => thread.Produced);
+        AddTotalAndRate($"{Thread}process", "record", "Records that were processed", thread => thread.Processed);
+        AddTotalAndRate($"{Thread}commit", "commit", "Commits", thread => thread.Committed);
+        AddTotalAndRate($"{Topic}records-produced", "record", "Records that were written to topics other than changelogs", thread => thread.Produced);
         meter.CreateObservableGauge(
             $"{Instance}alive-stream-threads",
-            () => Running.Keys.Select(key => new Measurement<int>(key.Threads.Count(thread => thread.HasJoined), Tag(key))),
+            () => Running.Keys.Select(application => new Measurement<int>(application.Threads.Count(thread => thread.HasJoined), Tag(application))),
             "{thread}",
             "Threads that are members of their application's group.");
         meter.CreateObservableCounter(
             $"{Instance}failed-stream-threads",
-            () => Running.Keys.Select(key => new Measurement<int>(key.FailedThreads, Tag(key))),
+            () => Running.Keys.Select(application => new Measurement<int>(application.FailedThreads, Tag(application))),
             "{thread}",
             "Times that a thread has ended with an error.");
         meter.CreateObservableCounter(
             $"{Task}dropped-records-total",
-            () => Running.Keys.Select(key => new Measurement<long>(key.Dropped.Values.Sum(), Tag(key))),
+            () => Running.Keys.Select(application => new Measurement<long>(application.Dropped.Values.Sum(), Tag(application))),
             "{record}",
             "Records that were dropped, such as those that were too late for their window.");
         return meter;
 
-        void Count(string name, string unit, string what, Func<StreamThread, Throughput> of)
+        void AddTotalAndRate(string name, string unit, string description, Func<StreamThread, Throughput> getThroughput)
         {
-            meter.CreateObservableCounter($"{name}-total", () => OfThreads(thread => of(thread).Total), $"{{{unit}}}", $"{what}.");
-            meter.CreateObservableGauge($"{name}-rate", () => OfThreads(thread => of(thread).PerSecond()), $"{{{unit}}}/s", $"{what}, a second.");
+            meter.CreateObservableCounter($"{name}-total", () => OfThreads(thread => getThroughput(thread).Total), $"{{{unit}}}", $"{description}.");
+            meter.CreateObservableGauge($"{name}-rate", () => OfThreads(thread => getThroughput(thread).PerSecond()), $"{{{unit}}}/s", $"{description}, a second.");
         }
     }
 
-    private static IEnumerable<Measurement<double>> OfThreads(Func<StreamThread, double> read) =>
-        Running.Keys.SelectMany(application => application.Threads.Select((thread, number) => new Measurement<double>(
-            read(thread), Tag(application), new("thread-id", $"{application.ApplicationId}-StreamThread-{number + 1}"))));
+    private static IEnumerable<Measurement<double>> OfThreads(Func<StreamThread, double> read)
+    {
+        foreach (var application in Running.Keys)
+        {
+            foreach (var (index, thread) in application.Threads.Index())
+            {
+                var threadId = $"{application.ApplicationId}-StreamThread-{index + 1}";
+                yield return new Measurement<double>(read(thread), Tag(application), new("thread-id", threadId));
+            }
+        }
+    }
 
     private static KeyValuePair<string, object?> Tag(StreamsApplication application) => new("application-id", application.ApplicationId);
 }

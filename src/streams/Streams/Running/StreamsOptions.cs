@@ -29,12 +29,14 @@ public sealed record StreamsOptions
     /// </summary>
     public TimeSpan CommitInterval
     {
-        get => GivenCommitInterval ?? (ExactlyOnce ? TimeSpan.FromMilliseconds(100) : TimeSpan.FromSeconds(30));
+        get => GivenCommitInterval ?? DefaultCommitInterval;
         init => GivenCommitInterval = value;
     }
 
     /// <summary>Null while <see cref="CommitInterval"/> follows <see cref="ExactlyOnce"/>.</summary>
     internal TimeSpan? GivenCommitInterval { get; init; }
+
+    private TimeSpan DefaultCommitInterval => ExactlyOnce ? TimeSpan.FromMilliseconds(100) : TimeSpan.FromSeconds(30);
 
     /// <summary>How often the application deletes processed records from its repartition topics (<c>repartition.purge.interval.ms</c>).</summary>
     public TimeSpan PurgeInterval { get; init; } = TimeSpan.FromSeconds(30);

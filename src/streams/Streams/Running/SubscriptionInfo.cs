@@ -15,29 +15,50 @@ internal sealed record SubscriptionInfo(string Instance, string? Address, IReadO
 
     public static string TagOf(KeyValuePair<string, string> tag) => $"{Uri.EscapeDataString(tag.Key)}={Uri.EscapeDataString(tag.Value)}";
 
-    /// <summary>Lines: the address, the instance, its copies as <c>0_1 0_2</c>, and those that are ready, followed by the tags.</summary>
-    /// <remarks>The tags have no line of their own, because earlier versions require four lines. They skip words that name no task.</remarks>
-    public byte[] Write() => Encoding.UTF8.GetBytes(
-        $"{Address}\n{Instance}\n{string.Join(' ', Copies)}\n{string.Join(' ', Ready.Select(task => task.ToString()).Concat(Tags))}");
+    /// <summary>Encodes it as four lines of UTF-8.</summary>
+    /// <remarks>
+    /// <code>
+    /// line 1  the address; empty for none
+    /// line 2  the instance
+    /// line 3  the tasks with copies, as "0_1 0_2"
+    /// line 4  the tasks whose copies are ready, followed by the tags
+    /// </code>
+    /// The tags have no line of their own, because earlier versions require four lines. They skip words that name no task.
+    /// </remarks>
+    public byte[] Write()
+    {
+        var copies = string.Join(' ', Copies);
+        var readyAndTags = string.Join(' ', Ready.Select(task => task.ToString()).Concat(Tags));
+        return Encoding.UTF8.GetBytes($"{Address}\n{Instance}\n{copies}\n{readyAndTags}");
+    }
 
     /// <returns>Null if the bytes are another application's.</returns>
     public static SubscriptionInfo? Read(ReadOnlySpan<byte> bytes)
     {
         var lines = Encoding.UTF8.GetString(bytes).Split('\n');
-        return lines is [var address, var instance, var copies, var ready]
-            ? new SubscriptionInfo(instance, address.Length == 0 ? null : address, Tasks(copies), Tasks(ready))
-            {
-                Tags = [.. ready.Split(' ').Where(word => word.Contains('=', StringComparison.Ordinal))],
-            }
-            : null;
+        if (lines is not [var addressLine, var instance, var copies, var readyAndTags])
+        {
+            return null;
+        }
+
+        var address = addressLine.Length == 0 ? null : addressLine;
+        return new SubscriptionInfo(instance, address, Tasks(copies), Tasks(readyAndTags))
+        {
+            Tags = [.. readyAndTags.Split(' ').Where(word => word.Contains('=', StringComparison.Ordinal))],
+        };
     }
 
     private static List<TaskId> Tasks(string text) => [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Task).OfType<TaskId>()];
 
-    private static TaskId? Task(string text) =>
-        text.Split('_') is [var subtopology, var partition]
-        && int.TryParse(subtopology, NumberStyles.None, CultureInfo.InvariantCulture, out var subtopologyId)
-        && int.TryParse(partition, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? new TaskId(subtopologyId, number)
-            : null;
+    private static TaskId? Task(string text)
+    {
+        if (text.Split('_') is [var subtopology, var partition]
+            && int.TryParse(subtopology, NumberStyles.None, CultureInfo.InvariantCulture, out var subtopologyId)
+            && int.TryParse(partition, NumberStyles.None, CultureInfo.InvariantCulture, out var partitionNumber))
+        {
+            return new TaskId(subtopologyId, partitionNumber);
+        }
+
+        return null;
+    }
 }

@@ -24,8 +24,15 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         [.. CooperativeSticky.UserData(assigned, generation)!, .. describe().Write()];
 
     /// <summary>Reads the subscription info from a member's user data; null if there is none.</summary>
-    public static SubscriptionInfo? InfoOf(ReadOnlyMemory<byte>? userData) =>
-        userData is { Length: > GenerationBytes } data ? SubscriptionInfo.Read(data.Span[GenerationBytes..]) : null;
+    public static SubscriptionInfo? InfoOf(ReadOnlyMemory<byte>? userData)
+    {
+        if (userData is not { Length: > GenerationBytes } data)
+        {
+            return null;
+        }
+
+        return SubscriptionInfo.Read(data.Span[GenerationBytes..]);
+    }
 
     /// <summary>Adapts the internal topics to the tasks, so that each task's changelog partitions exist before it is assigned.</summary>
     /// <exception cref="StreamsException">A topic has more partitions than before, which would separate its keys from their state.</exception>
@@ -38,7 +45,7 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         var sourceTopics = setup.Subtopologies.ToDictionary(
             subtopology => NameOf(subtopology.Id), subtopology => setup.TopicsOf(subtopology, topics.Keys).ToList());
         var subtopologies = sourceTopics.ToDictionary(sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
-        var taskOwners = members.Select(member => member with { Topics = [.. subtopologies.Keys], Owned = [.. TasksOf(member.Owned)] }).ToList();
+        var taskOwners = members.Select(member => member with { Topics = [.. subtopologies.Keys], Owned = [.. ToTasks(member.Owned)] }).ToList();
 
         var assignment = CooperativeSticky.Assign(taskOwners, subtopologies);
         if (setup.Options.StandbyReplicas > 0)
@@ -48,16 +55,16 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         }
 
         PreferCopies(assignment, taskOwners);
-        return assignment.ToDictionary(member => member.Key, member => member.Value.SelectMany(PartitionsOf).ToList());
+        return assignment.ToDictionary(member => member.Key, member => member.Value.SelectMany(ToPartitions).ToList());
 
         int CountTasks(List<string> sources) => sources.Select(topic => topics[topic].Partitions).DefaultIfEmpty(0).Max();
 
-        IEnumerable<TopicPartition> TasksOf(IEnumerable<TopicPartition> partitions) => partitions
+        IEnumerable<TopicPartition> ToTasks(IEnumerable<TopicPartition> partitions) => partitions
             .SelectMany(partition => sourceTopics.Where(sources => sources.Value.Contains(partition.Topic))
                 .Select(sources => new TopicPartition(sources.Key, partition.Partition)))
             .Distinct();
 
-        IEnumerable<TopicPartition> PartitionsOf(TopicPartition task) => sourceTopics[task.Topic]
+        IEnumerable<TopicPartition> ToPartitions(TopicPartition task) => sourceTopics[task.Topic]
             .Where(topic => task.Partition < topics[topic].Partitions)
             .Select(topic => new TopicPartition(topic, task.Partition));
     }
@@ -114,8 +121,8 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
 
         // The tasks with the fewest copies choose first, and those without any get what is left.
         int CountCopies(TopicPartition task) => states.Values.Count(state => state.Copies.Contains(task));
-        var inTurn = stickyChoices.OrderBy(choice => CountCopies(choice.Task) == 0).ThenBy(choice => CountCopies(choice.Task));
-        foreach (var (task, stickyChoice) in inTurn)
+        var scarcestFirst = stickyChoices.OrderBy(choice => CountCopies(choice.Task) == 0).ThenBy(choice => CountCopies(choice.Task));
+        foreach (var (task, stickyChoice) in scarcestFirst)
         {
             var best = freeSlots.Keys.Where(member => freeSlots[member] > 0)
                 .OrderByDescending(member => states[member].Ready.Contains(task))
@@ -133,8 +140,15 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
     /// <summary>A member's <see cref="SubscriptionInfo"/> in this assignor's terms. Empty for a member that sent none.</summary>
     private sealed record MemberState(string? Instance, HashSet<TopicPartition> Copies, HashSet<TopicPartition> Ready)
     {
-        public static MemberState Of(MemberSubscription member) =>
-            InfoOf(member.UserData) is { } info ? new(info.Instance, Tasks(info.Copies), Tasks(info.Ready)) : new(null, [], []);
+        public static MemberState Of(MemberSubscription member)
+        {
+            if (InfoOf(member.UserData) is not { } info)
+            {
+                return new(Instance: null, Copies: [], Ready: []);
+            }
+
+            return new(info.Instance, Tasks(info.Copies), Tasks(info.Ready));
+        }
 
         private static HashSet<TopicPartition> Tasks(IEnumerable<TaskId> ids) =>
             [.. ids.Select(id => new TopicPartition(NameOf(id.Subtopology), id.Partition))];

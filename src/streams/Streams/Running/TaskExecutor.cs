@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Feeds records to the tasks of one run of a thread, runs the tasks, and commits their work.</summary>
-/// <remarks>The caller holds the thread's turn.</remarks>
+/// <remarks>The caller holds the thread's mutex.</remarks>
 /// <param name="changed">Called when a task has been restored and begins to process.</param>
 internal sealed partial class TaskExecutor(
     ApplicationSetup setup, ThreadClients clients, TaskManager tasks, Throughput processed, Throughput committed, Action changed)
@@ -65,10 +65,12 @@ internal sealed partial class TaskExecutor(
 
             if (running.Paused.Count > 0)
             {
-                Resume(running, [.. running.Paused.Where(partition => running.Task.QueueOf(partition).Count < setup.Options.MaxWaitingRecords)]);
+                var drained = running.Paused.Where(partition => running.Task.QueueOf(partition).Count < setup.Options.MaxWaitingRecords);
+                Resume(running, [.. drained]);
             }
 
-            hasMoreWork |= count == MaxRecordsPerTurn || running is { AwaitsCalls: true, Task.Context.Calls.AreUnrepeatable: false };
+            var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable;
+            hasMoreWork |= count == MaxRecordsPerTurn || isCommitUnblocked;
         }
 
         clients.Output.CountTraffic();
@@ -98,7 +100,8 @@ internal sealed partial class TaskExecutor(
     public async Task HandleFailureAsync(Exception error)
     {
         var mayRecur = ErrorClassifier.IsCausedByRecord(error) || ErrorClassifier.IsMemoryLimit(error);
-        if (error is TasksTakenException or MissedTombstonesException || TransactionalCommits.IsTransient(error) || !mayRecur)
+        var needsOnlyRestart = error is TasksTakenException or MissedTombstonesException || TransactionalCommits.IsTransient(error);
+        if (needsOnlyRestart || !mayRecur)
         {
             return;
         }
@@ -118,10 +121,7 @@ internal sealed partial class TaskExecutor(
     private async ValueTask<int> ProcessRecordsAsync(RunningTask running, Task? read)
     {
         var count = 0;
-        // Stop when a new batch has arrived, and queue it first: the lag already counts its records as read, and they may be
-        // earlier than the queued ones.
-        while (count < MaxRecordsPerTurn && !setup.IsPaused && !running.AwaitsCalls && running.Empty.MayProceed(running.Task, _lag)
-            && read is not { IsCompleted: true } && !running.Task.Context.Watermarks.AwaitLookahead)
+        while (count < MaxRecordsPerTurn && CanTakeRecord(running, read))
         {
             if (setup.Options.CacheBytes == 0)
             {
@@ -150,6 +150,23 @@ internal sealed partial class TaskExecutor(
         }
 
         return count;
+    }
+
+    private bool CanTakeRecord(RunningTask running, Task? read)
+    {
+        if (setup.IsPaused || running.AwaitsCalls || !running.Empty.MayProceed(running.Task, _lag))
+        {
+            return false;
+        }
+
+        // A batch that has arrived must be queued first: the lag already counts its records as read, and they may be
+        // earlier than the queued ones.
+        if (read is { IsCompleted: true })
+        {
+            return false;
+        }
+
+        return !running.Task.Context.Watermarks.AwaitLookahead;
     }
 
     /// <summary>Runs what is due by the clock. A task that may not take records only retries its service calls.</summary>
@@ -185,10 +202,21 @@ internal sealed partial class TaskExecutor(
         setup.Changed.Notify();
     }
 
-    /// <remarks>After a failure in a rebalance callback, the tasks may belong to another instance.</remarks>
-    private bool MayCommitAt(Exception error) => setup.Options.CommitsAtFailure && tasks.RevocationFailure is null
-        && (error is StreamsException || ErrorClassifier.IsMemoryLimit(error)
-            || (error is ClientException && tasks.All.Any(running => running.Made.Output.MayHaveLostRecords)));
+    private bool MayCommitAt(Exception error)
+    {
+        // After a failure in a rebalance callback, the tasks may belong to another instance.
+        if (!setup.Options.CommitsAtFailure || tasks.RevocationFailure is not null)
+        {
+            return false;
+        }
+
+        if (error is StreamsException || ErrorClassifier.IsMemoryLimit(error))
+        {
+            return true;
+        }
+
+        return error is ClientException && tasks.All.Any(running => running.Made.Output.MayHaveLostRecords);
+    }
 
     /// <summary>Commits the work before the record that has failed, so that the next attempt does not write its results again.</summary>
     /// <remarks>
@@ -216,13 +244,14 @@ internal sealed partial class TaskExecutor(
     private async ValueTask<bool> RetryAsync(RunningTask running)
     {
         var task = running.Task;
-        if (task.FindNext() is not { Retried: { } failed } next || next.HeadOffset > failed.Offset)
+        if (task.FindNext() is not { Retried: { } failedAttempt } next || next.HeadOffset > failedAttempt.Offset)
         {
             return task.Process();
         }
 
         var offset = next.HeadOffset;
-        if (offset == failed.Offset)
+        var isFailedRecord = offset == failedAttempt.Offset;
+        if (isFailedRecord)
         {
             await _commits.CommitAsync(tasks.All);
             if (running.AwaitsCalls)
@@ -232,9 +261,9 @@ internal sealed partial class TaskExecutor(
             }
         }
 
-        var hasProcessed = offset == failed.Offset ? RunHeld(running, task.Process) : task.Process();
+        var hasProcessed = isFailedRecord ? RunHeld(running, task.Process) : task.Process();
         task.EmitHeldUpdates();
-        if (failed.CommitsAfter(offset))
+        if (failedAttempt.CommitsAfter(offset))
         {
             await _commits.CommitAsync(tasks.All);
         }

@@ -75,10 +75,10 @@ internal sealed class ThreadOutput : IOutput
     /// <summary>Sends the held results.</summary>
     public void Release()
     {
-        while (_held is not null && _held.Written.TryDequeue(out var held))
+        while (_held is not null && _held.Written.TryDequeue(out var result))
         {
-            var record = new Record<byte[], byte[]>(Maybe.Of(held.Key!), Maybe.Of(held.Value!), held.TimestampMs, held.Headers);
-            Output.Send(held.Topic, held.Partition, record, Serdes.For<byte[]>(), Serdes.For<byte[]>());
+            var record = new Record<byte[], byte[]>(Maybe.Of(result.Key!), Maybe.Of(result.Value!), result.TimestampMs, result.Headers);
+            Output.Send(result.Topic, result.Partition, record, Serdes.For<byte[]>(), Serdes.For<byte[]>());
         }
 
         IsHolding = false;

@@ -6,7 +6,7 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Opens and closes the tasks of one run of a thread, as the group assigns and revokes their partitions.</summary>
-/// <remarks>The caller holds the thread's turn.</remarks>
+/// <remarks>The caller holds the thread's mutex.</remarks>
 /// <param name="wake">Called when a task's restore has ended, or a service has responded to a task.</param>
 /// <param name="ending">Cancelled when the run's consumer is closed.</param>
 internal sealed partial class TaskManager(
@@ -18,7 +18,7 @@ internal sealed partial class TaskManager(
 
     public Dictionary<TaskId, RunningTask>.ValueCollection All => _tasks.Values;
 
-    /// <summary>The current tasks, for readers that do not hold the turn. Replaced, never changed.</summary>
+    /// <summary>The current tasks, for readers that do not hold the mutex. Replaced, never changed.</summary>
     public IReadOnlyList<RunningTask> Published { get; private set; } = [];
 
     /// <summary>The error of committing or closing tasks during a rebalance. Nothing may be processed or committed after it.</summary>
@@ -26,21 +26,22 @@ internal sealed partial class TaskManager(
 
     public RunningTask TaskOf(TopicPartition partition) => _tasks[setup.TaskOf(partition)];
 
-    /// <summary>From now on, tasks are closed without a commit. May be called without the turn.</summary>
+    /// <summary>From now on, tasks are closed without a commit. May be called without the mutex.</summary>
     public void MarkWorkFailed() => _hasWorkFailed = true;
 
     public async Task AssignAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var promoted = await standbys.TakeAsync([.. partitions.Select(setup.TaskOf).Distinct().Where(id => !_tasks.ContainsKey(id))], ending);
-        foreach (var ofTask in partitions.GroupBy(setup.TaskOf))
+        var newTaskIds = partitions.Select(setup.TaskOf).Distinct().Where(id => !_tasks.ContainsKey(id)).ToList();
+        var promoted = await standbys.TakeAsync(newTaskIds, ending);
+        foreach (var taskPartitions in partitions.GroupBy(setup.TaskOf))
         {
-            if (!_tasks.TryGetValue(ofTask.Key, out var running))
+            if (!_tasks.TryGetValue(taskPartitions.Key, out var running))
             {
-                running = Start(promoted.GetValueOrDefault(ofTask.Key) ?? factory.Create(ofTask.Key));
-                _tasks.Add(ofTask.Key, running);
+                running = Start(promoted.GetValueOrDefault(taskPartitions.Key) ?? factory.Create(taskPartitions.Key));
+                _tasks.Add(taskPartitions.Key, running);
             }
 
-            foreach (var partition in ofTask)
+            foreach (var partition in taskPartitions)
             {
                 running.Task.Read(partition);
                 var failedAttempt = setup.Retries.LastOf(partition);
@@ -51,8 +52,8 @@ internal sealed partial class TaskManager(
             if (!running.IsAnnounced)
             {
                 // The task takes no record until its state is restored.
-                clients.Consumer.Pause(ofTask);
-                running.Paused.UnionWith(ofTask);
+                clients.Consumer.Pause(taskPartitions);
+                running.Paused.UnionWith(taskPartitions);
             }
         }
 
@@ -72,17 +73,17 @@ internal sealed partial class TaskManager(
         try
         {
             var revoked = partitions.Select(setup.TaskOf).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
-            Dictionary<TopicPartition, StoreCheckpoint> positions = [];
+            Dictionary<TopicPartition, StoreCheckpoint> checkpoints = [];
             if (!areLost && !_hasWorkFailed && RevocationFailure is null)
             {
-                positions = await CommitRevokedAsync(revoked);
+                checkpoints = await CommitRevokedAsync(revoked);
             }
             else if (revoked.Count > 0 && !ending.IsCancellationRequested)
             {
                 await clients.Commits.DropAsync(ending);
             }
 
-            await CloseAsync(revoked, partitions, positions);
+            await CloseAsync(revoked, partitions, checkpoints);
         }
         catch (Exception e)
         {
@@ -128,7 +129,12 @@ internal sealed partial class TaskManager(
     private async Task SeekUncommittedAsync(List<TopicPartition> partitions)
     {
         var atEnd = new List<TopicPartition>();
-        var firstOffsets = partitions.Count > 0 && setup.Options.FirstOffsets is { } find ? await find(ending) : null;
+        IReadOnlyDictionary<TopicPartition, long>? firstOffsets = null;
+        if (partitions.Count > 0 && setup.Options.FirstOffsets is { } findFirstOffsets)
+        {
+            firstOffsets = await findFirstOffsets(ending);
+        }
+
         foreach (var partition in partitions)
         {
             var source = setup.Subtopologies.SelectMany(subtopology => subtopology.Sources)
@@ -181,7 +187,7 @@ internal sealed partial class TaskManager(
 
     /// <summary>Takes the partitions from their tasks, and closes the tasks that have none left.</summary>
     private async Task CloseAsync(
-        List<RunningTask> tasks, IReadOnlyCollection<TopicPartition> partitions, Dictionary<TopicPartition, StoreCheckpoint> positions)
+        List<RunningTask> tasks, IReadOnlyCollection<TopicPartition> partitions, Dictionary<TopicPartition, StoreCheckpoint> checkpoints)
     {
         ExceptionDispatchInfo? firstFailure = null;
         foreach (var running in tasks)
@@ -198,7 +204,7 @@ internal sealed partial class TaskManager(
             Published = [.. _tasks.Values];
             try
             {
-                await running.CloseAsync(() => restorer.Local.Save(running.Made, positions));
+                await running.CloseAsync(() => restorer.Local.Save(running.Made, checkpoints));
             }
             catch (Exception e)
             {

@@ -24,12 +24,14 @@ internal static class TopicEnds
         var ends = new Dictionary<TopicPartition, long>();
         var partitions =
             topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
-        foreach (var kind in partitions.GroupBy(partition => setup.Reading.ReadCommitted && !isAwaited(partition.Topic)))
+        var byIsolation = partitions.GroupBy(partition => setup.Reading.ReadCommitted && !isAwaited(partition.Topic));
+        foreach (var group in byIsolation)
         {
-            var found = await admin.ListOffsetsAsync(kind.ToDictionary(partition => partition, _ => OffsetSpec.Latest), kind.Key, cancellation);
-            foreach (var partition in kind)
+            var latest = group.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+            var offsets = await admin.ListOffsetsAsync(latest, readCommitted: group.Key, cancellation);
+            foreach (var partition in group)
             {
-                ends[partition] = found[partition].Offset ?? 0;
+                ends[partition] = offsets[partition].Offset ?? 0;
             }
         }
 

@@ -22,18 +22,28 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
     public void Read(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
     {
         // Records of one partition are adjacent.
-        for (int first = 0, next = 0; first < records.Count; first = next)
+        var next = 0;
+        while (next < records.Count)
         {
+            var first = next;
             var topic = records[first].Topic;
             var bytes = 0L;
-            for (; next < records.Count && records[next] is var record && record.Topic == topic; next++)
+            for (; next < records.Count; next++)
             {
+                var record = records[next];
+                if (record.Topic != topic)
+                {
+                    break;
+                }
+
                 bytes += record.Key.Count + record.Value.Count;
             }
 
-            Of(topic).Records.AddBatch(next - first);
-            Of(topic).Bytes.AddBatch(bytes);
-            onRead?.Invoke(topic, next - first);
+            var count = next - first;
+            var input = Of(topic);
+            input.Records.AddBatch(count);
+            input.Bytes.AddBatch(bytes);
+            onRead?.Invoke(topic, count);
         }
     }
 

@@ -30,14 +30,24 @@ internal sealed class TransactionalCommits(
             cause = inner;
         }
 
-        return cause is ClientException { IsRetriable: true } or ClientException
+        if (cause is not ClientException clientError)
         {
-            Code: ErrorCode.TransactionAbortable or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping
-                or ErrorCode.InvalidTxnState
-                or ErrorCode.UnknownProducerId or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId
-                or ErrorCode.RebalanceInProgress
-                or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch,
-        };
+            return false;
+        }
+
+        var isTransactionError = clientError.Code is ErrorCode.TransactionAbortable
+            or ErrorCode.ProducerFenced
+            or ErrorCode.InvalidProducerEpoch
+            or ErrorCode.InvalidProducerIdMapping
+            or ErrorCode.InvalidTxnState
+            or ErrorCode.UnknownProducerId
+            or ErrorCode.OutOfOrderSequenceNumber;
+        var isMembershipError = clientError.Code is ErrorCode.IllegalGeneration
+            or ErrorCode.UnknownMemberId
+            or ErrorCode.RebalanceInProgress
+            or ErrorCode.StaleMemberEpoch
+            or ErrorCode.FencedMemberEpoch;
+        return clientError.IsRetriable || isTransactionError || isMembershipError;
     }
 
     public override async Task BeginAsync(CancellationToken cancellation) => _open = await producer.BeginTransactionAsync(cancellation);
@@ -53,14 +63,14 @@ internal sealed class TransactionalCommits(
     protected override async Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
     {
         // Records after one with a running call are already processed, and committing its offset with their output would process them twice.
-        var open = all.Where(running => running.IsAnnounced).ToList();
-        if (!await EndCallsAsync(open, _options.Producer.TransactionTimeout))
+        var openTasks = all.Where(running => running.IsAnnounced).ToList();
+        if (!await EndCallsAsync(openTasks, _options.Producer.TransactionTimeout))
         {
             throw new ClientException(ErrorCode.RequestTimedOut,
                 $"A service has not responded within the {_options.Producer.TransactionTimeout} that a transaction may take.");
         }
 
-        await WriteAsync(open);
+        await WriteAsync(openTasks);
         // Flush before sending the offsets. Once the group has accepted them, another instance may get the tasks, and it restores only
         // what is written by then.
         await producer.FlushAsync(CancellationToken.None);
@@ -81,7 +91,7 @@ internal sealed class TransactionalCommits(
             await MissedTombstones.CheckAsync(_setup, all, positions);
         }
 
-        var sent = Moment.Now(_options.Time);
+        var sentAt = Moment.Now(_options.Time);
         if (positions.Count == 0)
         {
             await membership.EnsureAsync();
@@ -91,7 +101,7 @@ internal sealed class TransactionalCommits(
         await _open.CommitAsync(CancellationToken.None);
         if (positions.Count > 0)
         {
-            membership.Confirm(sent);
+            membership.Confirm(sentAt);
         }
 
         await BeginAsync(CancellationToken.None);

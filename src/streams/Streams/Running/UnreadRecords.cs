@@ -20,7 +20,7 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
     public async Task<HashSet<TopicPartition>> FindNoneAsync(
         IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
-        var doubtful = new List<TopicPartition>();
+        var toProbe = new List<TopicPartition>();
         foreach (var (partition, (from, end)) in ranges)
         {
             if (!_known.TryGetValue(partition, out var known) || known.From != from)
@@ -29,42 +29,48 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
             }
             else if (!known.HasRecord && known.NoneUntil < end)
             {
-                doubtful.Add(partition);
+                toProbe.Add(partition);
             }
         }
 
-        if (doubtful.Count > 0)
+        if (toProbe.Count > 0)
         {
-            await ReadAsync(doubtful, ranges, cancellation);
+            await ReadAsync(toProbe, ranges, cancellation);
         }
 
         return [.. ranges.Where(range => _known[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
     }
 
     private async Task ReadAsync(
-        List<TopicPartition> left, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+        List<TopicPartition> remaining, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
-        var starts = await consumer.BeginningOffsetsAsync(left, cancellation);
-        consumer.Assign(left.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _known[partition].NoneUntil)));
-        for (var waits = 0; left.Count > 0 && waits < MaxWaits; waits++)
+        var starts = await consumer.BeginningOffsetsAsync(remaining, cancellation);
+        consumer.Assign(remaining.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _known[partition].NoneUntil)));
+        for (var polls = 0; remaining.Count > 0 && polls < MaxWaits; polls++)
         {
-            var firsts = (await consumer.NextBatchAsync(Timeout, cancellation)).DistinctBy(record => record.TopicPartition)
+            var records = await consumer.NextBatchAsync(Timeout, cancellation);
+            var firstOffsets = records
+                .DistinctBy(record => record.TopicPartition)
                 .ToDictionary(record => record.TopicPartition, record => record.Offset);
-            foreach (var partition in left.ToList())
+            foreach (var partition in remaining.ToList())
             {
-                var hasRecord = firsts.TryGetValue(partition, out var first);
-                var noneUntil = hasRecord ? first : consumer.Position(partition) ?? _known[partition].NoneUntil;
+                var hasRecord = firstOffsets.TryGetValue(partition, out var noneUntil);
+                if (!hasRecord)
+                {
+                    noneUntil = consumer.Position(partition) ?? _known[partition].NoneUntil;
+                }
+
                 _known[partition] = _known[partition] with { NoneUntil = noneUntil, HasRecord = hasRecord };
                 // A lag of zero before the end of the range means that an open transaction blocks the read.
                 if (hasRecord || noneUntil >= ranges[partition].End || consumer.Lag(partition) == 0)
                 {
-                    left.Remove(partition);
+                    remaining.Remove(partition);
                     consumer.Unassign(partition);
                 }
             }
         }
 
-        consumer.Unassign(left);
+        consumer.Unassign(remaining);
     }
 
     /// <param name="HasRecord">Whether there is a record at <paramref name="NoneUntil"/>.</param>

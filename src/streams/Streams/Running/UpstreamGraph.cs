@@ -32,23 +32,32 @@ internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
 
         var inputs = (writers ?? []).Where(writer => writer.ApplicationId != applicationId)
             .SelectMany(writer => InputsOf(writer, localName, keepsTimes && writer.KeepsTimes));
-        var topic = _topics[(name, keepsTimes)] = new UpstreamTopic(name, writers is not null, [.. inputs]);
+        var topic = new UpstreamTopic(name, IsWritten: writers is not null, [.. inputs]);
+        _topics[(name, keepsTimes)] = topic;
         Topics.Add(topic);
         return topic;
     }
 
-    private IEnumerable<UpstreamInput> InputsOf(UpstreamWriter writer, string written, bool keepsTimes)
+    private IEnumerable<UpstreamInput> InputsOf(UpstreamWriter writer, string outputTopic, bool keepsTimes)
     {
-        foreach (var source in TimedTopic.FeedsOf(writer.Topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic == written)))
+        var sinks = writer.Topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic == outputTopic);
+        foreach (var source in TimedTopic.FeedsOf(sinks))
         {
-            foreach (var read in source.Topics)
+            foreach (var inputTopic in source.Topics)
             {
-                var topic = writer.Topology.InternalTopics.ContainsKey(read)
-                    ? Find($"{writer.ApplicationId}-{read}", read, [writer], keepsTimes)
-                    : Find(read, read, upstream.WritersOf(read), keepsTimes && !source.ExtractsTimes);
+                UpstreamTopic? topic;
+                if (writer.Topology.InternalTopics.ContainsKey(inputTopic))
+                {
+                    topic = Find($"{writer.ApplicationId}-{inputTopic}", inputTopic, [writer], keepsTimes);
+                }
+                else
+                {
+                    topic = Find(inputTopic, inputTopic, upstream.WritersOf(inputTopic), keepsTimes && !source.ExtractsTimes);
+                }
+
                 if (topic is not null)
                 {
-                    yield return new UpstreamInput(writer.ApplicationId, read, keepsTimes, topic);
+                    yield return new UpstreamInput(writer.ApplicationId, inputTopic, keepsTimes, topic);
                 }
             }
         }

@@ -22,41 +22,50 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
 
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading);
         await using var lookahead = new Lookahead(setup.Client, setup.Reading);
-        var unread = new Dictionary<string, UnreadRecords>();
+        var probesByGroup = new Dictionary<string, UnreadRecords>();
         var times = new UpstreamTimes();
         while (true)
         {
-            var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
-            if (held.Count == 0)
+            var stalled = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
+            if (stalled.Count == 0)
             {
                 continue;
             }
 
+            // Find the time that the writers of each topic have reached.
             var graph = new UpstreamGraph(upstream, setup.ApplicationId);
             var topics = upstream.Topics.Keys.ToDictionary(topic => topic, topic => graph.Add(topic, !ExtractsTimes(topic)));
             var inputs = graph.Topics.SelectMany(topic => topic.Inputs).ToLookup(input => input.ApplicationId, input => input.Topic.Name);
-            unread = inputs.Select(group => group.Key).Append(setup.ApplicationId)
-                .ToDictionary(group => group, group => unread.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
-            var (positions, ends) = await FetchAsync(graph, inputs, unread, stopping);
-            var reached = times.Advance(
-                graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], held.Max(entry => entry.LatestMs));
+            probesByGroup = inputs.Select(group => group.Key).Append(setup.ApplicationId)
+                .ToDictionary(group => group, group => probesByGroup.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
+            var (positions, ends) = await FetchAsync(graph, inputs, probesByGroup, stopping);
+            var idleMs = stalled.Max(entry => entry.LatestMs);
+            var reachedTimes = times.Advance(graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], idleMs);
 
-            held = [.. held.Where(entry => ends.ContainsKey(entry.Watermark.Partition)).DistinctBy(entry => entry.Watermark.Partition)];
-            long EndOf(HeldWatermark entry) => ends[entry.Watermark.Partition];
-            var done = await unread[setup.ApplicationId].FindNoneAsync(
-                held.ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, EndOf(entry))), stopping);
-            var earliest = await lookahead.FindEarliestAsync(
-                held.Where(entry => upstream.Topics[entry.Watermark.Topic.Name]).Select(entry => (entry, EndOf(entry))), stopping);
-            foreach (var entry in held)
+            // Find what this instance's tasks have yet to read.
+            var backlogs = stalled
+                .Where(entry => ends.ContainsKey(entry.Watermark.Partition))
+                .DistinctBy(entry => entry.Watermark.Partition)
+                .Select(entry => (Held: entry, EndOffset: ends[entry.Watermark.Partition]))
+                .ToList();
+            var ranges = backlogs.ToDictionary(
+                backlog => backlog.Held.Watermark.Partition, backlog => (backlog.Held.DoneOffset, backlog.EndOffset));
+            var drained = await probesByGroup[setup.ApplicationId].FindNoneAsync(ranges, stopping);
+            var timedByRecords = backlogs.Where(backlog => upstream.Topics[backlog.Held.Watermark.Topic.Name]);
+            var earliestUnread = await lookahead.FindEarliestAsync(timedByRecords, stopping);
+
+            foreach (var (entry, endOffset) in backlogs)
             {
                 var watermark = entry.Watermark;
-                var timeMs = Math.Min(reached[topics[watermark.Topic.Name]], entry.LatestMs);
-                if (earliest.TryGetValue(watermark, out var earliestMs))
+                var timeMs = Math.Min(reachedTimes[topics[watermark.Topic.Name]], entry.LatestMs);
+                if (earliestUnread.TryGetValue(watermark, out var earliestMs))
                 {
+                    // No unread record is earlier, so this time applies before the task has read its backlog.
                     watermark.Update(new WriterTimes(entry.DoneOffset, [Math.Min(timeMs, earliestMs)]));
                 }
 
-                watermark.Update(new WriterTimes(done.Contains(watermark.Partition) ? entry.DoneOffset : EndOf(entry), [timeMs]));
+                var appliesAtOffset = drained.Contains(watermark.Partition) ? entry.DoneOffset : endOffset;
+                watermark.Update(new WriterTimes(appliesAtOffset, [timeMs]));
             }
         }
     }
@@ -66,7 +75,7 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
 
     /// <param name="inputs">The topics that each application reads.</param>
     private async Task<(ILookup<(string ApplicationId, string Topic), UpstreamPosition> Positions, Dictionary<TopicPartition, long> Ends)> FetchAsync(
-        UpstreamGraph graph, ILookup<string, string> inputs, Dictionary<string, UnreadRecords> unread, CancellationToken cancellation)
+        UpstreamGraph graph, ILookup<string, string> inputs, Dictionary<string, UnreadRecords> probesByGroup, CancellationToken cancellation)
     {
         var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>();
         foreach (var group in inputs)
@@ -81,11 +90,12 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
         {
             var ranges = ends.Where(end => inputs[group].Contains(end.Key.Topic))
                 .ToDictionary(end => end.Key, end => (From: offsets.GetValueOrDefault(end.Key).Offset, End: end.Value));
-            var drained = await unread[group].FindNoneAsync(ranges, cancellation);
+            var drained = await probesByGroup[group].FindNoneAsync(ranges, cancellation);
             foreach (var (partition, (from, end)) in ranges)
             {
                 var metadata = offsets.TryGetValue(partition, out var position) ? position.Metadata : "";
-                positions.Add((group, new UpstreamPosition(partition, drained.Contains(partition) ? end : from, end, metadata)));
+                var offset = drained.Contains(partition) ? end : from;
+                positions.Add((group, new UpstreamPosition(partition, offset, end, metadata)));
             }
         }
 

@@ -9,9 +9,10 @@ internal readonly record struct UpstreamPosition(TopicPartition Partition, long 
 
 /// <summary>Works out a time below which other applications write no more records to a topic. No I/O.</summary>
 /// <remarks>
-/// A time passes along a chain with the end offsets: it holds for a topic's records after its end of now, and so for the results of its reader once
-/// that has committed this end. The chain begins with the waiting application's own time, as for an idle writer. That needs no times from the
-/// writers, but waits for their whole backlog. So the committed time of a partition that only producers write counts too.
+/// A watermark propagates along a chain of applications together with end offsets. A topic's time is a lower bound for the
+/// records after its current end offset. Once a reader has committed that offset, the bound applies to its output too.
+/// The chain starts with the waiting application's own time, as for an idle writer. That needs no times from the writers,
+/// but waits for their whole backlog. So the committed time of a partition that only producers write counts too.
 /// </remarks>
 internal sealed class UpstreamTimes
 {
@@ -25,21 +26,25 @@ internal sealed class UpstreamTimes
     public Dictionary<UpstreamTopic, long> Advance(
         IReadOnlyList<UpstreamTopic> topics, Func<UpstreamInput, IEnumerable<UpstreamPosition>> positionsOf, long idleMs)
     {
-        var before = _watermarks;
+        var previousWatermarks = _watermarks;
         _watermarks = [];
         var times = new Dictionary<UpstreamTopic, long>(ReferenceEqualityComparer.Instance);
         foreach (var topic in topics)
         {
-            times[topic] = topic.Inputs.SelectMany(positionsOf, TimeOf).DefaultIfEmpty(idleMs).Min();
+            times[topic] = topic.Inputs.SelectMany(positionsOf, AdvanceInputTime).DefaultIfEmpty(idleMs).Min();
         }
 
         return times;
 
-        long TimeOf(UpstreamInput input, UpstreamPosition position)
+        long AdvanceInputTime(UpstreamInput input, UpstreamPosition position)
         {
             var key = (input.ApplicationId, position.Partition, input.KeepsTimes);
-            var watermark = _watermarks[key] =
-                before.GetValueOrDefault(key) ?? new Watermark(new TimedTopic(0, input.LocalName, null, []), position.Partition);
+            if (!previousWatermarks.TryGetValue(key, out var watermark))
+            {
+                watermark = new Watermark(new TimedTopic(0, input.LocalName, null, []), position.Partition);
+            }
+
+            _watermarks[key] = watermark;
             watermark.Update(new WriterTimes(position.EndOffset, [times[input.Topic]]));
             watermark.Follow(position.Offset);
             if (!input.KeepsTimes)

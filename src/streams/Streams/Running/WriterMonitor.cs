@@ -22,31 +22,34 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
             return;
         }
 
-        var reading = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, reading);
-        var ofWriters = new UnreadRecords(consumer);
-        var ofReaders = new UnreadRecords(consumer);
+        var consumerOptions = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, consumerOptions);
+        var writerProbe = new UnreadRecords(consumer);
+        var readerProbe = new UnreadRecords(consumer);
         while (true)
         {
-            var held = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
-            if (held.Count == 0)
+            var stalled = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
+            if (stalled.Count == 0)
             {
                 continue;
             }
 
             var committed = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, stopping);
             var ends = await EndsAsync(stopping);
-            var read = ends.ToDictionary(end => end.Key, end => (committed.GetValueOrDefault(end.Key).Offset, end.Value));
-            var inputs = new Inputs(setup, committed, ends.Keys, await ofWriters.FindNoneAsync(read, stopping));
-            held.RemoveAll(entry => !ends.ContainsKey(entry.Watermark.Partition));
-            var taken = held.DistinctBy(entry => entry.Watermark.Partition)
+            var writerRanges = ends.ToDictionary(end => end.Key, end => (committed.GetValueOrDefault(end.Key).Offset, end.Value));
+            var drainedByWriters = await writerProbe.FindNoneAsync(writerRanges, stopping);
+            var inputs = new Inputs(setup, committed, ends.Keys, drainedByWriters);
+
+            stalled.RemoveAll(entry => !ends.ContainsKey(entry.Watermark.Partition));
+            var readerRanges = stalled.DistinctBy(entry => entry.Watermark.Partition)
                 .ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, ends[entry.Watermark.Partition]));
-            var done = await ofReaders.FindNoneAsync(taken, stopping);
-            foreach (var (watermark, latestMs, _) in held)
+            var drainedByReaders = await readerProbe.FindNoneAsync(readerRanges, stopping);
+            foreach (var (watermark, latestMs, _) in stalled)
             {
-                var (doneOffset, end) = taken[watermark.Partition];
+                var (doneOffset, end) = readerRanges[watermark.Partition];
                 var times = inputs.TimesOf(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs : timeMs);
-                watermark.Update(new WriterTimes(done.Contains(watermark.Partition) ? doneOffset : end, [.. times]));
+                var appliesAtOffset = drainedByReaders.Contains(watermark.Partition) ? doneOffset : end;
+                watermark.Update(new WriterTimes(appliesAtOffset, [.. times]));
             }
         }
     }
@@ -55,19 +58,26 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
     private async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation)
     {
         var admin = setup.Client.Admin;
-        var own = setup.TimedTopics.Select(topic => setup.Names.Of(topic.Name)).ToHashSet();
+        var timedTopics = setup.TimedTopics.Select(topic => setup.Names.Of(topic.Name)).ToHashSet();
         var feeds = setup.TimedTopics.SelectMany(topic => topic.Feeds).ToList();
-        var names = feeds.Exists(source => source.Pattern is not null)
-            ? (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
-                .Where(name => feeds.Exists(source => source.Reads(name, setup.Names)))
-            : feeds.SelectMany(source => source.Topics).Select(setup.Names.Of);
-        return await TopicEnds.FindAsync(setup, names.Union(own), own.Contains, cancellation);
+        IEnumerable<string> names;
+        if (feeds.Exists(source => source.Pattern is not null))
+        {
+            var allTopics = await admin.ListTopicsAsync(cancellation: cancellation);
+            names = allTopics.Select(topic => topic.Name).Where(name => feeds.Exists(source => source.Reads(name, setup.Names)));
+        }
+        else
+        {
+            names = feeds.SelectMany(source => source.Topics).Select(setup.Names.Of);
+        }
+
+        return await TopicEnds.FindAsync(setup, names.Union(timedTopics), timedTopics.Contains, cancellation);
     }
 
     /// <summary>A snapshot of the writers' input partitions.</summary>
     /// <param name="drained">The partitions that have no record at or after the committed offset.</param>
     private sealed class Inputs(
-        ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> all,
+        ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> partitions,
         HashSet<TopicPartition> drained)
     {
         private readonly Dictionary<int, long[]> _times = [];
@@ -77,10 +87,15 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         {
             if (!_times.TryGetValue(topic.Number, out var times))
             {
-                var feeds = all.Where(partition => topic.Feeds.Any(source => source.Reads(partition.Topic, setup.Names)))
+                var feeds = partitions.Where(partition => topic.Feeds.Any(source => source.Reads(partition.Topic, setup.Names)))
                     .ToLookup(partition => partition.Partition);
-                var writers = Enumerable.Range(0, Math.Max(1, feeds.Count));
-                _times[topic.Number] = times = [.. writers.Select(writer => feeds[writer].Select(TimeOf).DefaultIfEmpty(Idle).Min())];
+                times = new long[Math.Max(1, feeds.Count)];
+                for (var writer = 0; writer < times.Length; writer++)
+                {
+                    times[writer] = feeds[writer].Select(TimeOf).DefaultIfEmpty(Idle).Min();
+                }
+
+                _times[topic.Number] = times;
             }
 
             return times;
@@ -88,16 +103,23 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
 
         private long TimeOf(TopicPartition partition)
         {
-            var timed = setup.TimedTopics.FirstOrDefault(topic => setup.Names.Of(topic.Name) == partition.Topic);
+            var timedTopic = setup.TimedTopics.FirstOrDefault(topic => setup.Names.Of(topic.Name) == partition.Topic);
             var metadata = committed.TryGetValue(partition, out var position) ? position.Metadata : "";
-            var (reachedMs, latestMs) = TaskTimes.Reached(metadata, timed?.Name);
+            var (reachedMs, latestMs) = TaskTimes.Reached(metadata, timedTopic?.Name);
             if (!drained.Contains(partition))
             {
                 return reachedMs;
             }
 
+            if (timedTopic is null)
+            {
+                return Idle;
+            }
+
             // A task in the middle of a chain has reached the time of its own writers, unless it still holds back results.
-            return timed is null ? Idle : Math.Min(reachedMs < latestMs ? reachedMs : Idle, TimesOf(timed).Min());
+            var upstreamMs = TimesOf(timedTopic).Min();
+            var holdsBackResults = reachedMs < latestMs;
+            return holdsBackResults ? Math.Min(reachedMs, upstreamMs) : upstreamMs;
         }
     }
 }

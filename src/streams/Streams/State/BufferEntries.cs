@@ -28,9 +28,13 @@ internal abstract class BufferEntries
     /// <inheritdoc cref="IPersistentStore.Load"/>
     public virtual void Load(StateReader reader)
     {
-        for (var left = reader.ReadInt32(); left > 0; left--)
+        for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
-            Put(reader.ReadBytes(), reader.ReadInt64(), reader.ReadBytes()!, reader.ReadInt32());
+            var key = reader.ReadBytes();
+            var timeMs = reader.ReadInt64();
+            var value = reader.ReadBytes()!;
+            var sizeBytes = reader.ReadInt32();
+            Put(key, timeMs, value, sizeBytes);
         }
     }
 
@@ -41,8 +45,7 @@ internal abstract class BufferEntries
 internal sealed class MemoryBuffer : BufferEntries
 {
     private readonly Dictionary<byte[], Entry> _byKey = new(ByteKeys.Instance);
-    private readonly SortedSet<Entry> _byTime = new(Comparer<Entry>.Create(static (one, other) =>
-        one.TimeMs != other.TimeMs ? one.TimeMs.CompareTo(other.TimeMs) : one.Key.AsSpan().SequenceCompareTo(other.Key)));
+    private readonly SortedSet<Entry> _byTime = new(Comparer<Entry>.Create(CompareByTimeThenKey));
 
     private readonly Lock _lock = new();
     private long _sizeBytes;
@@ -126,6 +129,16 @@ internal sealed class MemoryBuffer : BufferEntries
             _byTime.Clear();
             _sizeBytes = 0;
         }
+    }
+
+    private static int CompareByTimeThenKey(Entry left, Entry right)
+    {
+        if (left.TimeMs != right.TimeMs)
+        {
+            return left.TimeMs.CompareTo(right.TimeMs);
+        }
+
+        return left.Key.AsSpan().SequenceCompareTo(right.Key);
     }
 
     private Entry? Find(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var entry) ? entry : null;

@@ -9,9 +9,18 @@ namespace Milena.Streams;
 /// A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has for it since 2.4.
 /// </summary>
 /// <remarks>
-/// Numbers are big-endian, and each string or value has its length in front, -1 for none: the time and the offset of the record (64 bits), its topic,
-/// its partition (32 bits), the number of its headers and their names and values; the value before the first change that waits, the one before the
-/// last (length -2 where it is the same), the new one; the time by which the entry leaves.
+/// Numbers are big-endian. A string or byte array is preceded by its length as an int32, -1 for null.
+/// <code>
+/// int64   timestamp of the record
+/// int64   its offset
+/// string  its topic
+/// int32   its partition
+/// int32   number of headers, followed by each name (string) and value (bytes)
+/// bytes   prior value: before the first buffered change
+/// bytes   old value: before the last change; length -2 if it equals the prior value
+/// bytes   new value
+/// int64   time that decides when the entry leaves the buffer
+/// </code>
 /// </remarks>
 /// <param name="Source">Null for what a scheduled action has written.</param>
 /// <param name="Prior">What the table held when the first change came.</param>
@@ -28,12 +37,16 @@ internal sealed record BufferedChange(
     /// <summary>What an entry counts for in <see cref="BufferConfig.MaxBytes"/>, as Kafka Streams reckons it.</summary>
     public int SizeWith(int keyBytes)
     {
-        var headers = Headers.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
-        var record = (2 * sizeof(long)) + sizeof(int) + (Source?.Partition.Topic.Length ?? 0) + headers;
-        return sizeof(long) + keyBytes + record + (Prior?.Length ?? 0) + (HasOldOfItsOwn ? Old!.Length : 0) + (New?.Length ?? 0);
+        const int TimestampOffsetAndPartitionBytes = (2 * sizeof(long)) + sizeof(int);
+        const int BufferTimeBytes = sizeof(long);
+        var headerBytes = Headers.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
+        var topicBytes = Source?.Partition.Topic.Length ?? 0;
+        var oldBytes = HasOldOfItsOwn ? Old!.Length : 0;
+        var valueBytes = (Prior?.Length ?? 0) + oldBytes + (New?.Length ?? 0);
+        return BufferTimeBytes + keyBytes + TimestampOffsetAndPartitionBytes + topicBytes + headerBytes + valueBytes;
     }
 
-    private bool HasOldOfItsOwn => Old is not null && (Prior is null || !Prior.AsSpan().SequenceEqual(Old));
+    private bool HasOldOfItsOwn => Old is not null && !IsPriorValue(Old);
 
     public byte[] Write(long leavesAtMs)
     {
@@ -72,7 +85,7 @@ internal sealed record BufferedChange(
         var topic = ReadText(ref bytes);
         var partition = ReadInt(ref bytes);
         var headers = new List<KeyValuePair<string, byte[]?>>();
-        for (var left = ReadInt(ref bytes); left > 0; left--)
+        for (var remaining = ReadInt(ref bytes); remaining > 0; remaining--)
         {
             headers.Add(KeyValuePair.Create(ReadText(ref bytes), ReadBytes(ref bytes)));
         }
@@ -82,8 +95,11 @@ internal sealed record BufferedChange(
         var old = oldLength == SameAsPrior ? prior : ReadBytes(ref bytes, oldLength);
         var @new = ReadBytes(ref bytes);
         leavesAtMs = ReadLong(ref bytes);
-        return new BufferedChange(topic.Length == 0 ? null : (new TopicPartition(topic, partition), offset), timestamp, headers, prior, old, @new);
+        (TopicPartition, long)? source = topic.Length == 0 ? null : (new TopicPartition(topic, partition), offset);
+        return new BufferedChange(source, timestamp, headers, prior, old, @new);
     }
+
+    private bool IsPriorValue(byte[] value) => Prior is not null && Prior.AsSpan().SequenceEqual(value);
 
     private static void WriteNumber(ArrayBufferWriter<byte> writer, long value)
     {

@@ -33,10 +33,14 @@ internal abstract class ByteMap
     public IEnumerable<KeyValuePair<byte[], byte[]>> ScanPrefix(byte[] prefix)
     {
         // The lowest key above all with the prefix. There is none if the prefix has only the highest byte.
-        var above = prefix.AsSpan().LastIndexOfAnyExcept(byte.MaxValue) is >= 0 and var last
-            ? [.. prefix.AsSpan(0, last), (byte)(prefix[last] + 1)]
-            : (byte[]?)null;
-        return Scan(prefix, above).TakeWhile(entry => entry.Key.AsSpan().StartsWith(prefix));
+        byte[]? upperBound = null;
+        var last = prefix.AsSpan().LastIndexOfAnyExcept(byte.MaxValue);
+        if (last >= 0)
+        {
+            upperBound = [.. prefix.AsSpan(0, last), (byte)(prefix[last] + 1)];
+        }
+
+        return Scan(prefix, upperBound).TakeWhile(entry => entry.Key.AsSpan().StartsWith(prefix));
     }
 
     /// <inheritdoc cref="IManagedStore.BeginRestore"/>
@@ -59,9 +63,11 @@ internal abstract class ByteMap
     /// <inheritdoc cref="IPersistentStore.Load"/>
     public virtual void Load(StateReader reader)
     {
-        for (var left = reader.ReadInt32(); left > 0; left--)
+        for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
-            Put(reader.ReadBytes(), reader.ReadBytes()!);
+            var key = reader.ReadBytes();
+            var value = reader.ReadBytes()!;
+            Put(key, value);
         }
     }
 
@@ -123,7 +129,7 @@ internal sealed class MemoryMap : ByteMap
             found = [.. Between(from, to)];
         }
 
-        found.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
+        found.Sort(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         return found;
     }
 

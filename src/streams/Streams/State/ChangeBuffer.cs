@@ -22,7 +22,15 @@ internal sealed class ChangeBuffer
     public int Count => _entries.Count;
 
     /// <summary>The bytes of the keys and values.</summary>
-    public long Bytes => _entries.Bytes + _unpackedBytes - ((long)Count * StateMemory.EntryBytes) - ((long)(Count - _unpacked.Count) * sizeof(long));
+    public long Bytes
+    {
+        get
+        {
+            var entryOverhead = (long)Count * StateMemory.EntryBytes;
+            var packedTimestampBytes = (long)(Count - _unpacked.Count) * sizeof(long);
+            return _entries.Bytes + _unpackedBytes - entryOverhead - packedTimestampBytes;
+        }
+    }
 
     /// <summary>A key's change, with bytes that stay valid; null if it has none.</summary>
     public LoggedChange? Copy(ReadOnlySpan<byte> key)
@@ -32,13 +40,15 @@ internal sealed class ChangeBuffer
             return null;
         }
 
-        return entry.HasValue ? Copy(Read(entry)) : Read(entry);
+        var change = Read(entry);
+        return entry.HasValue ? Copy(change) : change;
     }
 
     /// <param name="isKept">Whether the value's bytes stay unchanged after the call, so that the buffer can share them with the store.</param>
     public void Put(ReadOnlySpan<byte> key, in LoggedChange change, bool isKept)
     {
-        if (change.Value is { } value && value.Length <= (isKept ? PackedEntries.SmallValueBytes : MaxPackedBytes) && change.Headers.Count == 0)
+        var maxPackedBytes = isKept ? PackedEntries.SmallValueBytes : MaxPackedBytes;
+        if (change.Value is { } value && value.Length <= maxPackedBytes && change.Headers.Count == 0)
         {
             var packed = Reserve(key, sizeof(long) + value.Length).Value;
             MemoryMarshal.Write(packed, change.TimestampMs);
@@ -47,14 +57,14 @@ internal sealed class ChangeBuffer
         }
 
         // Allocate first: a task may still commit after a lack of memory, so an entry must never be without its change.
-        var kept = isKept ? change : Copy(change);
+        var owned = isKept ? change : Copy(change);
         if (_unpacked.Count == _unpacked.Capacity)
         {
             _unpacked.EnsureCapacity((2 * _unpacked.Count) + 1);
         }
 
-        _unpacked.Add(Reserve(key, PackedEntry.NoValue).Tag, kept);
-        _unpackedBytes += kept.Value?.Length ?? 0;
+        _unpacked.Add(Reserve(key, PackedEntry.NoValue).Tag, owned);
+        _unpackedBytes += owned.Value?.Length ?? 0;
     }
 
     public void Remove(ReadOnlySpan<byte> key)
@@ -70,7 +80,8 @@ internal sealed class ChangeBuffer
     /// <summary>The changes in the order of each key's first change.</summary>
     public IEnumerable<(ReadOnlyMemory<byte> Key, LoggedChange Change)> InOrder()
     {
-        foreach (var entry in IsInOrder() ? _entries.All : _entries.All.OrderBy(entry => entry.Tag))
+        var entries = IsInOrder() ? _entries.All : _entries.All.OrderBy(entry => entry.Tag);
+        foreach (var entry in entries)
         {
             yield return (entry.KeyMemory, Read(entry));
         }
@@ -89,19 +100,38 @@ internal sealed class ChangeBuffer
     /// <summary>Entries move only when their size changes, so counts and the records of joins need no sorting.</summary>
     private bool IsInOrder()
     {
-        var rank = 0;
-        return _entries.All.All(entry => entry.Tag == ++rank);
+        var expectedRank = 1;
+        foreach (var entry in _entries.All)
+        {
+            if (entry.Tag != expectedRank)
+            {
+                return false;
+            }
+
+            expectedRank++;
+        }
+
+        return true;
     }
 
-    private LoggedChange Read(PackedEntry entry) =>
-        entry.HasValue ? new(entry.ValueMemory[sizeof(long)..], MemoryMarshal.Read<long>(entry.Value), []) : _unpacked[entry.Tag];
+    private LoggedChange Read(PackedEntry entry)
+    {
+        if (!entry.HasValue)
+        {
+            return _unpacked[entry.Tag];
+        }
+
+        var timestampMs = MemoryMarshal.Read<long>(entry.Value);
+        return new(entry.ValueMemory[sizeof(long)..], timestampMs, []);
+    }
 
     private PackedEntry Reserve(ReadOnlySpan<byte> key, int valueLength)
     {
         var entry = _entries.Reserve(key, valueLength);
         if (entry.Tag == 0)
         {
-            entry.Tag = ++_lastRank;
+            _lastRank++;
+            entry.Tag = _lastRank;
         }
         else
         {

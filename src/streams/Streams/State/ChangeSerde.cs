@@ -6,8 +6,12 @@ namespace Milena.Streams;
 
 /// <summary>Serializes a table's changes for the repartition topic of a grouped table, in the format of Kafka Streams.</summary>
 /// <remarks>
-/// The last byte shows the content: 0 for the old value, 1 for the new value, 2 for both. With both, the new value comes first,
-/// after its 32-bit length.
+/// <code>
+/// last byte  content before it
+/// 0          old value
+/// 1          new value
+/// 2          length of the new value (int32, big-endian), new value, old value
+/// </code>
 /// </remarks>
 internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
 {
@@ -19,16 +23,19 @@ internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
 
     public void Write(Change<T> value, IBufferWriter<byte> destination)
     {
+        var content = Old;
         if (value.New.Has && value.Old.Has)
         {
             using var bytes = _values.Write(value.New.Value);
             BinaryPrimitives.WriteInt32BigEndian(destination.GetSpan(sizeof(int)), bytes.Span.Length);
             destination.Advance(sizeof(int));
             destination.Write(bytes.Span);
+            content = Both;
         }
         else if (value.New.Has)
         {
             _values.WriteTo(value.New.Value, destination);
+            content = New;
         }
 
         if (value.Old.Has)
@@ -36,7 +43,7 @@ internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
             _values.WriteTo(value.Old.Value, destination);
         }
 
-        destination.Write([value.New.Has && value.Old.Has ? Both : value.New.Has ? New : Old]);
+        destination.Write([content]);
     }
 
     public Change<T> Read(ReadOnlySpan<byte> bytes)
@@ -50,8 +57,9 @@ internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
                 return new Change<T>(new Maybe<T>(_values.Read(data)), default);
             case Both:
                 var length = BinaryPrimitives.ReadInt32BigEndian(data);
-                return new Change<T>(
-                    new Maybe<T>(_values.Read(data.Slice(sizeof(int), length))), new Maybe<T>(_values.Read(data[(sizeof(int) + length)..])));
+                var newValue = _values.Read(data.Slice(sizeof(int), length));
+                var oldValue = _values.Read(data[(sizeof(int) + length)..]);
+                return new Change<T>(new Maybe<T>(newValue), new Maybe<T>(oldValue));
             case var other:
                 throw new FormatException($"A change of a table ends with 0, 1 or 2, and this one with {other}.");
         }

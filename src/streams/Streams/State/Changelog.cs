@@ -39,8 +39,14 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     public long LimitMs { get; set; } = long.MaxValue;
 
     /// <summary>Whether the buffered changes exceed the limit.</summary>
-    public bool IsFull =>
-        (maxWaitingBytes > 0 && _waiting.Bytes > maxWaitingBytes) || _deferredBytes > Math.Max(maxWaitingBytes, MinDeferredBytes);
+    public bool IsFull
+    {
+        get
+        {
+            var isBufferFull = maxWaitingBytes > 0 && _waiting.Bytes > maxWaitingBytes;
+            return isBufferFull || _deferredBytes > Math.Max(maxWaitingBytes, MinDeferredBytes);
+        }
+    }
 
     /// <summary>How many records it has written.</summary>
     public long Written { get; private set; }
@@ -155,7 +161,8 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     private static void RestoreLimit(ExpiringStore store, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var limit = headers.Count == 0 ? null : headers.FirstOrDefault(header => header.Key == LimitHeader).Value;
-        store.Limit(limit is { Length: sizeof(long) } ? BinaryPrimitives.ReadInt64BigEndian(limit) : long.MaxValue);
+        var limitMs = limit is { Length: sizeof(long) } ? BinaryPrimitives.ReadInt64BigEndian(limit) : long.MaxValue;
+        store.Limit(limitMs);
     }
 
     private void Buffer(ReadOnlySpan<byte> key, in LoggedChange change, bool isKept)
@@ -192,13 +199,18 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     /// <param name="headers">Replaced by the limit header if there is a limit. Stores with a limit have no headers of their own.</param>
     private IReadOnlyList<KeyValuePair<string, byte[]?>> WithLimit(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (LimitMs != long.MaxValue && LimitMs != _reported.LimitMs)
+        if (LimitMs == long.MaxValue)
+        {
+            return headers;
+        }
+
+        if (LimitMs != _reported.LimitMs)
         {
             var limit = new byte[sizeof(long)];
             BinaryPrimitives.WriteInt64BigEndian(limit, LimitMs);
             _reported = (LimitMs, [new(LimitHeader, limit)]);
         }
 
-        return LimitMs == long.MaxValue ? headers : _reported.Headers;
+        return _reported.Headers;
     }
 }

@@ -3,10 +3,17 @@ using System.Buffers;
 namespace Milena.Streams;
 
 /// <summary>The pooled arrays that hold packed entries. New entries are appended to the current array.</summary>
-/// <remarks>A position has the number of an array in its upper bits, and an aligned start in the lower ones. It is never 0.</remarks>
+/// <remarks>
+/// A position is never 0, because array 0 is always empty:
+/// <code>
+/// bits 31-15  number of the array
+/// bits 14-0   start within the array, divided by the alignment
+/// </code>
+/// </remarks>
 internal sealed class EntryArena
 {
     private const int StartBits = 15;
+    private const uint StartMask = (1 << StartBits) - 1;
     private const int MinArrayBytes = 512;
     private const int MaxArrayBytes = PackedEntry.Alignment << StartBits;
     private const int MaxArrays = 1 << (32 - StartBits);
@@ -22,7 +29,7 @@ internal sealed class EntryArena
     public bool HasSparse => _sparse.Count > 0;
 
     public PackedEntry this[uint position] =>
-        new(_chunks[position >> StartBits].Array, (int)(position & ((1 << StartBits) - 1)) * PackedEntry.Alignment);
+        new(_chunks[position >> StartBits].Array, (int)(position & StartMask) * PackedEntry.Alignment);
 
     /// <exception cref="StreamsException">All positions are taken.</exception>
     public uint Allocate(int size)
@@ -65,7 +72,8 @@ internal sealed class EntryArena
     {
         while (_count > 1)
         {
-            Release(--_count);
+            _count--;
+            Release(_count);
         }
 
         _unused.Clear();
@@ -105,14 +113,32 @@ internal sealed class EntryArena
             Array.Resize(ref _chunks, 2 * _count);
         }
 
-        // An entry beyond the largest size fills an array exactly, so that no other entry starts out of a position's range.
-        var array = size > MaxArrayBytes
-            ? GC.AllocateUninitializedArray<byte>(size)
-            : ArrayPool<byte>.Shared.Rent((int)Math.Clamp(Math.Max(_liveBytes / 2, 4 * size), MinArrayBytes, MaxArrayBytes));
-        var full = _current;
-        _current = _unused.Count > 0 ? _unused.Pop() : _count++;
+        var array = AllocateArray(size);
+        var fullChunk = _current;
+        if (_unused.Count > 0)
+        {
+            _current = _unused.Pop();
+        }
+        else
+        {
+            _current = _count;
+            _count++;
+        }
+
         _chunks[_current] = new Chunk(array);
-        QueueIfSparse(full);
+        QueueIfSparse(fullChunk);
+    }
+
+    private byte[] AllocateArray(int entrySize)
+    {
+        if (entrySize > MaxArrayBytes)
+        {
+            // The entry fills its array exactly, so that no other entry starts out of a position's range.
+            return GC.AllocateUninitializedArray<byte>(entrySize);
+        }
+
+        var wantedBytes = Math.Max(_liveBytes / 2, 4 * entrySize);
+        return ArrayPool<byte>.Shared.Rent((int)Math.Clamp(wantedBytes, MinArrayBytes, MaxArrayBytes));
     }
 
     private void QueueIfSparse(int number)

@@ -32,9 +32,9 @@ internal sealed class Generation<T, TFormat>
             return true;
         }
 
-        var isThere = _large.TryGetValue(key, out var large);
+        var isFound = _large.TryGetValue(key, out var large);
         cached = large.Cached;
-        return isThere;
+        return isFound;
     }
 
     public bool Contains(ReadOnlySpan<byte> key) => _small.TryGet(key, out _) || _large.ContainsKey(key);
@@ -45,7 +45,9 @@ internal sealed class Generation<T, TFormat>
         var size = value is null ? 0 : TFormat.SizeOf(value);
         if (size <= PackedEntries.SmallValueBytes)
         {
-            _small.Put(key, value is null ? null : TFormat.Write(value)).Tag = isWritten ? WrittenTag : 0;
+            var serialized = value is null ? null : TFormat.Write(value);
+            var entry = _small.Put(key, serialized);
+            entry.Tag = isWritten ? WrittenTag : 0;
             RemoveLarge(key);
             return;
         }
@@ -74,22 +76,40 @@ internal sealed class Generation<T, TFormat>
     }
 
     /// <summary>The entries between two keys, both included, in no particular order.</summary>
-    public IEnumerable<KeyValuePair<byte[], T?>> Between(byte[]? from, byte[]? to) =>
-        _small.All.Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
-            .Select(entry => KeyValuePair.Create(entry.Key.ToArray(), Read(entry).Value))
-            .Concat(_large.Dictionary.Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
-                .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Cached.Value)));
+    public IEnumerable<KeyValuePair<byte[], T?>> Between(byte[]? from, byte[]? to)
+    {
+        var small = _small.All
+            .Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
+            .Select(entry => KeyValuePair.Create(entry.Key.ToArray(), Read(entry).Value));
+        var large = _large.Dictionary
+            .Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
+            .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Cached.Value));
+        return small.Concat(large);
+    }
 
     /// <summary>The number of entries with a value, without those that a newer generation replaces.</summary>
-    public long CountValues(Generation<T, TFormat>? newer) => _small.All.LongCount(entry => entry.HasValue && newer?.Contains(entry.Key) != true)
-        + _large.Dictionary.Keys.LongCount(key => newer?.Contains(key) != true);
+    public long CountValues(Generation<T, TFormat>? newer)
+    {
+        var smallCount = _small.All.LongCount(entry => entry.HasValue && !IsReplaced(entry.Key, newer));
+        var largeCount = _large.Dictionary.Keys.LongCount(key => !IsReplaced(key, newer));
+        return smallCount + largeCount;
+    }
 
     /// <summary>The changes that the disk lacks and that a newer generation does not replace, as sorted runs with distinct keys.</summary>
     public IEnumerable<IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>> Changes(Generation<T, TFormat>? newer, bool withRemovals)
     {
-        yield return _small.Sort(entry => entry.Tag != WrittenTag && (withRemovals || entry.HasValue) && newer?.Contains(entry.Key) != true);
-        var large = _large.Dictionary.Where(entry => !entry.Value.Cached.IsWritten && newer?.Contains(entry.Key) != true)
-            .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Cached.Value!)).ToList();
+        bool NeedsWrite(PackedEntry entry)
+        {
+            var isWanted = entry.HasValue || withRemovals;
+            return isWanted && entry.Tag != WrittenTag && !IsReplaced(entry.Key, newer);
+        }
+
+        yield return _small.Sort(NeedsWrite);
+
+        var large = _large.Dictionary
+            .Where(entry => !entry.Value.Cached.IsWritten && !IsReplaced(entry.Key, newer))
+            .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Cached.Value!))
+            .ToList();
         large.Sort(static (first, second) => ByteOrder.Instance.Compare(first.Key, second.Key));
         yield return new Serialized(large);
     }
@@ -103,8 +123,14 @@ internal sealed class Generation<T, TFormat>
         _largeBytes = 0;
     }
 
-    private static CachedValue<T> Read(PackedEntry entry) =>
-        new(entry.HasValue ? TFormat.Read(entry.Value.ToArray()) : null, entry.Tag == WrittenTag);
+    private static bool IsReplaced(ReadOnlySpan<byte> key, Generation<T, TFormat>? newer) =>
+        newer is not null && newer.Contains(key);
+
+    private static CachedValue<T> Read(PackedEntry entry)
+    {
+        var value = entry.HasValue ? TFormat.Read(entry.Value.ToArray()) : null;
+        return new(value, IsWritten: entry.Tag == WrittenTag);
+    }
 
     private void RemoveLarge(ReadOnlySpan<byte> key)
     {

@@ -47,7 +47,12 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         {
             lock (_lock)
             {
-                return _disk is null ? _young.CountValues(null) + _old.CountValues(_young) : Math.Max(_disk.Count, _young.Count + _old.Count);
+                if (_disk is null)
+                {
+                    return _young.CountValues(newer: null) + _old.CountValues(newer: _young);
+                }
+
+                return Math.Max(_disk.Count, _young.Count + _old.Count);
             }
         }
     }
@@ -97,7 +102,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     {
         lock (_lock)
         {
-            var disk = _disk ??= memory.OpenDisk(name);
+            _disk ??= memory.OpenDisk(name);
+            var disk = _disk;
             foreach (var chunk in changes.Chunk(UpdatesPerWrite))
             {
                 var batch = new List<KeyValuePair<byte[], byte[]?>>(chunk.Length);
@@ -109,7 +115,9 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
                     }
                     else
                     {
-                        batch.Add(new(key, TFormat.Write(apply(disk.Get(key) is { } found ? TFormat.Read(found) : null, change))));
+                        var stored = disk.Get(key) is { } bytes ? TFormat.Read(bytes) : null;
+                        var updated = apply(stored, change);
+                        batch.Add(new(key, TFormat.Write(updated)));
                     }
                 }
 
@@ -123,7 +131,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     public IEnumerable<KeyValuePair<byte[], T>> Scan(byte[]? from, byte[]? to, bool isBack = false)
     {
         SortedDictionary<byte[], T?> inMemory = new(isBack ? ByteOrder.Back : ByteOrder.Instance);
-        IEnumerable<KeyValuePair<byte[], byte[]>> onDisk;
+        IEnumerable<KeyValuePair<byte[], byte[]>> onDisk = [];
         lock (_lock)
         {
             foreach (var (key, value) in _old.Between(from, to).Concat(_young.Between(from, to)))
@@ -131,8 +139,12 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
                 inMemory[key] = value;
             }
 
-            // Start the enumeration under the lock, because its first step takes the snapshot of the disk.
-            onDisk = _disk is null ? [] : Begun((isBack ? _disk.ScanBack(from, to) : _disk.Scan(from, to)).GetEnumerator());
+            if (_disk is not null)
+            {
+                // Start the enumeration under the lock, because its first step takes the snapshot of the disk.
+                var scan = isBack ? _disk.ScanBack(from, to) : _disk.Scan(from, to);
+                onDisk = Begun(scan.GetEnumerator());
+            }
         }
 
         return Merge(inMemory, onDisk);
@@ -165,7 +177,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     {
         lock (_lock)
         {
-            if (_disk is not null && changes.Bytes >= memory.MinSpillBytes && (memory.HasWaitingRestores || Bytes > 0))
+            if (ShouldSpillRestored(changes))
             {
                 WriteRestored(changes);
             }
@@ -192,7 +204,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     {
         lock (_lock)
         {
-            if (_disk is not null || (memory.SavesToDisk && Bytes >= memory.MinSpillBytes))
+            var isWorthSpilling = memory.SavesToDisk && Bytes >= memory.MinSpillBytes;
+            if (_disk is not null || isWorthSpilling)
             {
                 // The next start then only opens the files, however many entries were in memory.
                 Leave();
@@ -201,12 +214,14 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             writer.WriteMap(_disk);
             _disk?.Dispose();
             _disk = null;
-            foreach (var (key, value) in _old.Between(null, null).Where(old => !_young.Contains(old.Key)).Concat(_young.Between(null, null)))
+            var onlyInOld = _old.Between(null, null).Where(entry => !_young.Contains(entry.Key));
+            foreach (var (key, value) in onlyInOld.Concat(_young.Between(null, null)))
             {
                 writer.WriteBytes(key);
                 writer.WriteBytes(value is null ? null : TFormat.Write(value));
             }
 
+            // A null key ends the entries.
             writer.WriteBytes(null);
         }
     }
@@ -215,10 +230,11 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     {
         lock (_lock)
         {
-            _disk = reader.ReadMap() is { } kept ? memory.OpenDisk(name, kept) : null;
+            _disk = reader.ReadMap() is { } savedPath ? memory.OpenDisk(name, savedPath) : null;
             while (reader.ReadBytes() is { } key)
             {
-                Put(key, reader.ReadBytes() is { } value ? TFormat.Read(value) : null);
+                var value = reader.ReadBytes() is { } bytes ? TFormat.Read(bytes) : null;
+                Put(key, value);
             }
         }
     }
@@ -236,9 +252,9 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     private static IEnumerable<KeyValuePair<byte[], byte[]>> Begun(IEnumerator<KeyValuePair<byte[], byte[]>> entries)
     {
         var hasNext = entries.MoveNext();
-        return Rest();
+        return EnumerateRemaining();
 
-        IEnumerable<KeyValuePair<byte[], byte[]>> Rest()
+        IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateRemaining()
         {
             using (entries)
             {
@@ -253,18 +269,18 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <summary>Merges both in key order. If both have a key, the entry in memory wins.</summary>
     private static IEnumerable<KeyValuePair<byte[], T>> Merge(SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
     {
-        using var memory = inMemory.GetEnumerator();
-        var hasMemory = memory.MoveNext();
+        using var memoryEntries = inMemory.GetEnumerator();
+        var hasMemoryEntry = memoryEntries.MoveNext();
         foreach (var entry in onDisk)
         {
-            while (hasMemory && inMemory.Comparer.Compare(memory.Current.Key, entry.Key) < 0)
+            while (hasMemoryEntry && inMemory.Comparer.Compare(memoryEntries.Current.Key, entry.Key) < 0)
             {
-                if (memory.Current.Value is { } value)
+                if (memoryEntries.Current.Value is { } value)
                 {
-                    yield return KeyValuePair.Create(memory.Current.Key, value);
+                    yield return KeyValuePair.Create(memoryEntries.Current.Key, value);
                 }
 
-                hasMemory = memory.MoveNext();
+                hasMemoryEntry = memoryEntries.MoveNext();
             }
 
             if (!inMemory.ContainsKey(entry.Key))
@@ -273,20 +289,30 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             }
         }
 
-        for (; hasMemory; hasMemory = memory.MoveNext())
+        for (; hasMemoryEntry; hasMemoryEntry = memoryEntries.MoveNext())
         {
-            if (memory.Current.Value is { } value)
+            if (memoryEntries.Current.Value is { } value)
             {
-                yield return KeyValuePair.Create(memory.Current.Key, value);
+                yield return KeyValuePair.Create(memoryEntries.Current.Key, value);
             }
         }
     }
 
+    private bool ShouldSpillRestored(Generation<T, TFormat> changes)
+    {
+        if (_disk is null || changes.Bytes < memory.MinSpillBytes)
+        {
+            return false;
+        }
+
+        return memory.HasWaitingRestores || Bytes > 0;
+    }
+
     private void Put(ReadOnlySpan<byte> key, T? value, bool isWritten)
     {
-        var before = _young.Bytes;
+        var bytesBefore = _young.Bytes;
         _young.Put(key, value, isWritten);
-        memory.Add(_young.Bytes - before);
+        memory.Add(_young.Bytes - bytesBefore);
         if (memory.IsFull && _young.Bytes >= memory.MinSpillBytes)
         {
             Write(_old, newer: _young);
@@ -326,10 +352,17 @@ internal sealed class ByteOrder : IComparer<byte[]>
 {
     public static ByteOrder Instance { get; } = new();
 
-    public static IComparer<byte[]> Back { get; } = Comparer<byte[]>.Create(static (one, other) => Instance.Compare(other, one));
+    public static IComparer<byte[]> Back { get; } = Comparer<byte[]>.Create(static (left, right) => Instance.Compare(right, left));
 
-    public static bool IsWithin(ReadOnlySpan<byte> key, byte[]? from, byte[]? to) =>
-        (from is null || key.SequenceCompareTo(from) >= 0) && (to is null || key.SequenceCompareTo(to) <= 0);
+    public static bool IsWithin(ReadOnlySpan<byte> key, byte[]? from, byte[]? to)
+    {
+        if (from is not null && key.SequenceCompareTo(from) < 0)
+        {
+            return false;
+        }
+
+        return to is null || key.SequenceCompareTo(to) <= 0;
+    }
 
     public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
 }
