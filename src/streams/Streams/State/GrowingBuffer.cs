@@ -4,8 +4,13 @@ namespace Milena.Streams;
 
 /// <summary>A buffer in memory that moves all its entries to the disk when the memory is full.</summary>
 /// <remarks>
-/// An entry is either in memory or on the disk, and returns to the memory when it changes. The disk has two keys for it: <c>k</c> and its key, with
-/// its time, size and value; and <c>t</c>, its time and its key, which sort in the order in which entries leave.
+/// An entry is either in memory or on the disk, and returns to memory when it changes. On the disk it has two rows.
+/// The index rows sort in the order in which entries leave. Numbers are big-endian.
+/// <code>
+/// row    key                                       value
+/// data   'k', key                                  time (int64), size (int32), value
+/// index  't', time (int64, sign bit flipped), key  one zero byte
+/// </code>
 /// </remarks>
 internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEntries
 {
@@ -14,15 +19,15 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
     private const int KeyAt = 1 + sizeof(long);
     private const int ValueAt = sizeof(long) + sizeof(int);
 
-    /// <summary>The most keys by time that one scan of the disk reads.</summary>
+    /// <summary>The most index keys that one scan of the disk reads.</summary>
     private const int ReadAhead = 1024;
 
     private readonly MemoryBuffer _young = new();
 
-    /// <summary>The lowest keys by time that the disk has.</summary>
+    /// <summary>A cache of the first index keys on the disk.</summary>
     private readonly SortedSet<byte[]> _next = new(ByteOrder.Instance);
 
-    /// <summary>The disk has no lower key by time. Scans begin here, so that they do not pass the tombstones of all earlier entries.</summary>
+    /// <summary>The disk has no lower index key. Scans begin here, to skip the tombstones of all earlier entries.</summary>
     private byte[] _from = [ByTime];
     private IDiskMap? _disk;
     private long _diskCount;
@@ -35,20 +40,37 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     public override long SizeBytes => _young.SizeBytes + _diskBytes;
 
-    public override long? FirstTimeMs =>
-        FirstOnDisk() is { } first ? Math.Min(TimeOf(first), _young.FirstTimeMs ?? long.MaxValue) : _young.FirstTimeMs;
+    public override long? FirstTimeMs
+    {
+        get
+        {
+            if (FirstOnDisk() is not { } indexKey)
+            {
+                return _young.FirstTimeMs;
+            }
+
+            return Math.Min(TimeOf(indexKey), _young.FirstTimeMs ?? long.MaxValue);
+        }
+    }
 
     public override (long TimeMs, byte[] Key, byte[] Value)? First
     {
         get
         {
-            var young = _young.First;
-            if (FirstOnDisk() is not { } first || (young is var (timeMs, key, _) && ByteOrder.Instance.Compare(TimeKey(timeMs, key), first) < 0))
+            var firstInMemory = _young.First;
+            if (FirstOnDisk() is not { } indexKey)
             {
-                return young;
+                return firstInMemory;
             }
 
-            return (TimeOf(first), first[KeyAt..], OnDisk(first.AsSpan(KeyAt))![ValueAt..]);
+            if (firstInMemory is { } entry && ByteOrder.Instance.Compare(TimeKey(entry.TimeMs, entry.Key), indexKey) < 0)
+            {
+                return firstInMemory;
+            }
+
+            var key = indexKey[KeyAt..];
+            var stored = OnDisk(key)!;
+            return (TimeOf(indexKey), key, stored[ValueAt..]);
         }
     }
 
@@ -56,7 +78,8 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     public override long Put(ReadOnlySpan<byte> key, long timeMs, byte[] value, int sizeBytes)
     {
-        timeMs = _young.Put(key, RemoveFromDisk(key) ?? timeMs, value, sizeBytes);
+        var timeOnDiskMs = RemoveFromDisk(key);
+        timeMs = _young.Put(key, timeOnDiskMs ?? timeMs, value, sizeBytes);
         CountMemory();
         if (memory.IsFull && _counted >= memory.MinSpillBytes)
         {
@@ -68,7 +91,8 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     public override void Remove(ReadOnlySpan<byte> key)
     {
-        if (RemoveFromDisk(key) is null)
+        var timeOnDiskMs = RemoveFromDisk(key);
+        if (timeOnDiskMs is null)
         {
             _young.Remove(key);
             CountMemory();
@@ -85,8 +109,9 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     public override void Load(StateReader reader)
     {
-        _disk = reader.ReadMap() is { } kept ? memory.OpenDisk(name, kept) : null;
-        (_diskCount, _diskBytes) = (reader.ReadInt64(), reader.ReadInt64());
+        _disk = reader.ReadMap() is { } savedPath ? memory.OpenDisk(name, savedPath) : null;
+        _diskCount = reader.ReadInt64();
+        _diskBytes = reader.ReadInt64();
         base.Load(reader);
     }
 
@@ -112,7 +137,7 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         return bytes;
     }
 
-    private static long TimeOf(byte[] timeKey) => BinaryPrimitives.ReadInt64BigEndian(timeKey.AsSpan(1)) ^ long.MinValue;
+    private static long TimeOf(byte[] indexKey) => BinaryPrimitives.ReadInt64BigEndian(indexKey.AsSpan(1)) ^ long.MinValue;
 
     private static KeyValuePair<byte[], byte[]?>[] Rows((byte[] Key, long TimeMs, byte[] Value, int SizeBytes) entry)
     {
@@ -145,9 +170,9 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         }
 
         var timeMs = BinaryPrimitives.ReadInt64BigEndian(stored);
-        var timeKey = TimeKey(timeMs, key);
-        _disk!.Write([new([ByKey, .. key], null), new(timeKey, null)]);
-        _next.Remove(timeKey);
+        var indexKey = TimeKey(timeMs, key);
+        _disk!.Write([new([ByKey, .. key], null), new(indexKey, null)]);
+        _next.Remove(indexKey);
         _diskCount--;
         _diskBytes -= BinaryPrimitives.ReadInt32BigEndian(stored.AsSpan(sizeof(long)));
         return timeMs;
@@ -156,9 +181,14 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
     private void MoveToDisk()
     {
         var (timeMs, key, _) = _young.First!.Value;
-        (_disk ??= memory.OpenDisk(name)).Write(_young.All.SelectMany(Rows));
-        var lowest = TimeKey(timeMs, key);
-        _from = ByteOrder.Instance.Compare(lowest, _from) < 0 ? lowest : _from;
+        _disk ??= memory.OpenDisk(name);
+        _disk.Write(_young.All.SelectMany(Rows));
+        var lowestIndexKey = TimeKey(timeMs, key);
+        if (ByteOrder.Instance.Compare(lowestIndexKey, _from) < 0)
+        {
+            _from = lowestIndexKey;
+        }
+
         _diskCount += _young.Count;
         _diskBytes += _young.SizeBytes;
         _next.Clear();

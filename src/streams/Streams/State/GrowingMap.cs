@@ -1,8 +1,10 @@
 namespace Milena.Streams;
 
-/// <summary>A map in memory, and on the disk as far as there is no space for it.</summary>
+/// <summary>A map in memory that spills to the disk when the memory is full.</summary>
 internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 {
+    private const int AccountingStepsPerSpill = 32;
+
     private readonly Generations<byte[], RawFormat> _entries = new(name, memory);
 
     /// <summary>The changes that a restore has brought since it last wrote to the disk; null outside of a restore.</summary>
@@ -76,7 +78,7 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     private void SpillIfFull(Generation<byte[], RawFormat> restored)
     {
         // Count in steps, because concurrent restores would contend for the counter.
-        if (restored.Bytes - _counted < memory.MinSpillBytes / 32)
+        if (restored.Bytes - _counted < memory.MinSpillBytes / AccountingStepsPerSpill)
         {
             return;
         }

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Windows in memory, and on the disk as far as there is no space for them.</summary>
+/// <summary>Windows in memory that spill to the disk when the memory is full.</summary>
 /// <remarks>
 /// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment, without a search. An entry
 /// holds one key's windows within a segment. The time index stays in memory. The records of a join pass through a <see cref="JoinSlice"/> first.
@@ -34,10 +34,13 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         lock (Lock)
         {
             MergeSlices();
-            return startMs >= FirstMs && _segments.GetValueOrDefault(startMs / _segmentMs)?.Get(key) is { } page
-                && page.Windows.IndexOfWindow(startMs) is >= 0 and var index
-                ? page.Windows[index].Value
-                : null;
+            if (startMs < FirstMs || _segments.GetValueOrDefault(startMs / _segmentMs)?.Get(key) is not { } page)
+            {
+                return null;
+            }
+
+            var index = page.Windows.IndexOfWindow(startMs);
+            return index >= 0 ? page.Windows[index].Value : null;
         }
     }
 
@@ -59,9 +62,10 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             }
 
             page ??= new WindowPage();
-            if (page.Put(startMs, value))
+            var isAddedOrRemoved = page.Put(startMs, value);
+            if (isAddedOrRemoved)
             {
-                Index(key, startMs, isThere: value is not null);
+                Index(key, startMs, isPresent: value is not null);
             }
 
             segment.Put(key, page.Windows.Count > 0 ? page : null);
@@ -80,18 +84,19 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             }
 
             var slice = SliceOf(startMs);
-            var before = slice?.Bytes ?? 0;
+            var sliceBytesBefore = slice?.Bytes ?? 0;
             if (slice is null || !slice.TryAdd(key, startMs, value))
             {
                 // The key's records leave the slice first, because records of equal time keep their order.
                 var segment = SegmentToWrite(slice?.LastMs ?? startMs);
-                var page = Extend(segment.Get(key), slice is null ? default : slice.RecordsOf(key));
+                var sliceRecords = slice is null ? default : slice.RecordsOf(key);
+                var page = Extend(segment.Get(key), sliceRecords);
                 page.Add(startMs, value.ToArray());
                 segment.Put(key, page);
                 slice?.Exclude(key);
             }
 
-            memory.Add((slice?.Bytes ?? 0) - before);
+            memory.Add((slice?.Bytes ?? 0) - sliceBytesBefore);
             if (memory.IsFull)
             {
                 EnsureCapacity(_segments.GetValueOrDefault(startMs / _segmentMs));
@@ -104,21 +109,22 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
-            var first = Math.Max(fromMs, FirstMs);
+            var firstMs = Math.Max(fromMs, FirstMs);
             var found = new List<(long, byte[])>();
-            for (var i = 0; first <= Math.Min(toMs, _lastInSegmentsMs) && i < _segments.Count; i++)
+            var mayBeInSegments = firstMs <= Math.Min(toMs, _lastInSegmentsMs);
+            for (var i = 0; mayBeInSegments && i < _segments.Count; i++)
             {
-                if (Overlaps(_segments.GetKeyAtIndex(i), first, toMs) && _segments.GetValueAtIndex(i).Get(key) is { } page)
+                if (Overlaps(_segments.GetKeyAtIndex(i), firstMs, toMs) && _segments.GetValueAtIndex(i).Get(key) is { } page)
                 {
-                    found.AddRange(page.Windows.Between(first, toMs));
+                    found.AddRange(page.Windows.Between(firstMs, toMs));
                 }
             }
 
             foreach (var slice in _slices)
             {
-                if (slice.LastMs >= first && slice.FirstMs <= toMs)
+                if (slice.LastMs >= firstMs && slice.FirstMs <= toMs)
                 {
-                    WindowPage.ReadWindows(slice.RecordsOf(key), first, toMs, found);
+                    WindowPage.ReadWindows(slice.RecordsOf(key), firstMs, toMs, found);
                 }
             }
 
@@ -130,8 +136,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
-            var first = Math.Max(fromMs, FirstMs);
-            if (first > toMs)
+            var firstMs = Math.Max(fromMs, FirstMs);
+            if (firstMs > toMs)
             {
                 return [];
             }
@@ -139,13 +145,23 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             MergeSlices();
             if (_byTime is not null)
             {
-                return [.. _byTime.GetViewBetween((first, []), (toMs, null)).ToList()
-                    .Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
+                var windows = _byTime.GetViewBetween((firstMs, []), (toMs, null)).ToList();
+                return [.. windows.Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
             }
 
-            var found = _segments.Where(segment => Overlaps(segment.Key, first, toMs)).SelectMany(segment => segment.Value.Scan(null, null))
-                .SelectMany(page => page.Value.Windows.Between(first, toMs).Select(window => (page.Key, window.StartMs, window.Value))).ToList();
-            found.Sort(static (one, other) => WindowOrder.Instance.Compare((one.StartMs, one.Key), (other.StartMs, other.Key)));
+            var pages = _segments
+                .Where(segment => Overlaps(segment.Key, firstMs, toMs))
+                .SelectMany(segment => segment.Value.Scan(null, null));
+            var found = new List<(byte[] Key, long StartMs, byte[] Value)>();
+            foreach (var (key, page) in pages)
+            {
+                foreach (var (startMs, value) in page.Windows.Between(firstMs, toMs))
+                {
+                    found.Add((key, startMs, value));
+                }
+            }
+
+            found.Sort(static (left, right) => WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
             return found;
         }
     }
@@ -191,7 +207,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     protected override void LoadEntries(StateReader reader)
     {
         _lastInSegmentsMs = LatestMs;
-        for (var left = reader.ReadInt32(); left > 0; left--)
+        for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
             var segment = SegmentToWrite(reader.ReadInt64());
             segment.Load(reader);
@@ -200,7 +216,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
         while (reader.ReadBytes() is { } key)
         {
-            Index(key, reader.ReadInt64(), isThere: true);
+            Index(key, reader.ReadInt64(), isPresent: true);
         }
     }
 
@@ -240,7 +256,9 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
         // A slice lies within one segment.
         var firstMs = timeMs - (timeMs % _segmentMs % _sliceMs);
-        _slices.Insert(index, new JoinSlice(firstMs, firstMs + Math.Min(_sliceMs, _segmentMs - (firstMs % _segmentMs)) - 1));
+        var untilSegmentEndMs = _segmentMs - (firstMs % _segmentMs);
+        var lastMs = firstMs + Math.Min(_sliceMs, untilSegmentEndMs) - 1;
+        _slices.Insert(index, new JoinSlice(firstMs, lastMs));
         return _slices[index];
     }
 
@@ -291,7 +309,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         var number = startMs / _segmentMs;
         if (!_segments.TryGetValue(number, out var segment))
         {
-            _segments[number] = segment = new Generations<WindowPage, WindowPage>($"{name}-{number}", memory);
+            segment = new Generations<WindowPage, WindowPage>($"{name}-{number}", memory);
+            _segments[number] = segment;
         }
 
         return segment;
@@ -312,7 +331,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    private void Index(ReadOnlySpan<byte> key, long startMs, bool isThere)
+    private void Index(ReadOnlySpan<byte> key, long startMs, bool isPresent)
     {
         if (_byTime is null)
         {
@@ -320,9 +339,17 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
 
         var entry = (startMs, key.ToArray());
-        if (isThere ? _byTime.Add(entry) : _byTime.Remove(entry))
+        var entryBytes = key.Length + IndexOverhead;
+        if (isPresent)
         {
-            memory.Add((key.Length + IndexOverhead) * (isThere ? 1 : -1));
+            if (_byTime.Add(entry))
+            {
+                memory.Add(entryBytes);
+            }
+        }
+        else if (_byTime.Remove(entry))
+        {
+            memory.Add(-entryBytes);
         }
     }
 

@@ -6,11 +6,12 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 {
     public long Count => disk.Count;
 
-    public static GuardedDisk Open(IStateDisk disk, string name, string? kept)
+    public static GuardedDisk Open(IStateDisk disk, string name, string? savedPath)
     {
         try
         {
-            return new GuardedDisk(name, kept is null ? disk.Open(name) : disk.Reopen(name, kept));
+            var map = savedPath is null ? disk.Open(name) : disk.Reopen(name, savedPath);
+            return new GuardedDisk(name, map);
         }
         catch (Exception e) when (e is not StreamsException)
         {
@@ -44,9 +45,9 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 
     private IEnumerable<KeyValuePair<byte[], byte[]>> Walk(Func<IEnumerable<KeyValuePair<byte[], byte[]>>> scan)
     {
-        IEnumerator<KeyValuePair<byte[], byte[]>> begun = null!;
-        Guard(() => begun = scan().GetEnumerator());
-        using var entries = begun;
+        IEnumerator<KeyValuePair<byte[], byte[]>> enumerator = null!;
+        Guard(() => enumerator = scan().GetEnumerator());
+        using var entries = enumerator;
         while (MoveNext(entries))
         {
             yield return entries.Current;
@@ -65,11 +66,11 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
     }
 
-    private void Guard(Action use)
+    private void Guard(Action action)
     {
         try
         {
-            use();
+            action();
         }
         catch (Exception e) when (e is not StreamsException)
         {

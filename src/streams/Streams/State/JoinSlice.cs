@@ -27,15 +27,17 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
     /// <returns>False if the key has too much here, or is excluded.</returns>
     public bool TryAdd(ReadOnlySpan<byte> key, long timestampMs, ReadOnlySpan<byte> value)
     {
-        var isThere = _entries.TryGet(key, out var old);
-        var oldBytes = isThere ? old.Value.Length : 0;
+        var exists = _entries.TryGet(key, out var existing);
+        var oldBytes = exists ? existing.Value.Length : 0;
         var bytes = oldBytes + WindowPage.HeaderBytes + value.Length;
-        if (bytes > MaxBytesPerKey || (isThere && (!old.HasValue || old.Tag == MaxRecordsPerKey)))
+        var isExcluded = exists && !existing.HasValue;
+        var hasMaxRecords = exists && existing.Tag == MaxRecordsPerKey;
+        if (bytes > MaxBytesPerKey || isExcluded || hasMaxRecords)
         {
             return false;
         }
 
-        var entry = isThere ? Extend(key, old.Value, bytes) : _entries.Reserve(key, bytes);
+        var entry = exists ? Extend(key, existing.Value, bytes) : _entries.Reserve(key, bytes);
         WindowPage.WriteWindow(entry.Value[oldBytes..], timestampMs, value);
         entry.Tag++;
         return true;

@@ -12,17 +12,23 @@ internal static class JoinStores
         // Keep records for at least one millisecond, so that records with equal timestamps also join in a zero-length window. In
         // Kafka Streams they do not.
         var retention = TimeSpan.FromMilliseconds(Math.Max(1, windows.BeforeMs + windows.AfterMs + windows.GraceMs));
-        return new StoreDefinition<JoinWindowStore<TKey, TValue>>(
-            name,
-            (store, context, changelog) => new JoinWindowStore<TKey, TValue>(
-                store, context.Memory.CreateWindows($"{store}-{context.Id}", (long)retention.TotalMilliseconds), keys, values, changelog))
+        var topicSettings = new Dictionary<string, string>(options?.TopicSettings ?? new Dictionary<string, string>())
+        {
+            // Each changelog record has a unique key, so compaction would remove nothing.
+            ["cleanup.policy"] = "delete",
+        };
+        return new StoreDefinition<JoinWindowStore<TKey, TValue>>(name, CreateStore)
         {
             IsLogged = options?.IsLogged ?? true,
             Retention = retention,
-            // Each changelog record has a unique key, so compaction would remove nothing.
-            TopicSettings =
-                new Dictionary<string, string>(options?.TopicSettings ?? new Dictionary<string, string>()) { ["cleanup.policy"] = "delete" },
+            TopicSettings = topicSettings,
         };
+
+        JoinWindowStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
+        {
+            var entries = context.Memory.CreateWindows($"{store}-{context.Id}", (long)retention.TotalMilliseconds);
+            return new(store, entries, keys, values, changelog);
+        }
     }
 
     /// <summary>For the records of both sides that have no partner.</summary>
@@ -41,8 +47,9 @@ internal static class JoinStores
 
     /// <summary>For the subscriptions of a foreign-key join. Subscriptions to the same key are adjacent.</summary>
     public static StoreDefinition Subscribers<TKey>(string name, ISerde<ForeignKeySubscription<TKey>> subscriptions) =>
-        new StoreDefinition<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(
-            name, (store, context, changelog) => new KeyValueStore<byte[], ForeignKeySubscription<TKey>>(
-                store, new OrderedMap { Size = context.Memory.CreateSize() }, Serdes.For<byte[]>(),
-                subscriptions, context, changelog));
+        new StoreDefinition<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(name, (store, context, changelog) =>
+        {
+            var entries = new OrderedMap { Size = context.Memory.CreateSize() };
+            return new(store, entries, Serdes.For<byte[]>(), subscriptions, context, changelog);
+        });
 }

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>The records of one side of a join of streams, by their key and time. Several may have the same.</summary>
+/// <summary>The records of one side of a stream join, by key and timestamp. Duplicates of both are kept.</summary>
 internal sealed class JoinWindowStore<TKey, TValue>(
     string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IPersistentStore
@@ -67,11 +67,11 @@ internal sealed class JoinWindowStore<TKey, TValue>(
         if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
             _number = (_number + 1) & int.MaxValue;
-            var logged = new byte[key.Length + WindowBytes];
-            key.CopyTo(logged);
-            BinaryPrimitives.WriteInt64BigEndian(logged.AsSpan(key.Length), timestampMs);
-            BinaryPrimitives.WriteInt32BigEndian(logged.AsSpan(key.Length + sizeof(long)), _number);
-            Changelog.Write(logged, value, timestampMs);
+            var changelogKey = new byte[key.Length + WindowBytes];
+            key.CopyTo(changelogKey);
+            BinaryPrimitives.WriteInt64BigEndian(changelogKey.AsSpan(key.Length), timestampMs);
+            BinaryPrimitives.WriteInt32BigEndian(changelogKey.AsSpan(key.Length + sizeof(long)), _number);
+            Changelog.Write(changelogKey, value, timestampMs);
         }
     }
 }

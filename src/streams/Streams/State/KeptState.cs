@@ -25,6 +25,7 @@ internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(fil
 
     public void WriteBytes(byte[]? bytes)
     {
+        // The length plus one, so that 0 stands for null.
         Write7BitEncodedInt((bytes?.Length ?? -1) + 1);
         Write(bytes.AsSpan());
     }
@@ -32,8 +33,15 @@ internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(fil
     /// <param name="map">It is closed afterwards. Null for none.</param>
     public void WriteMap(IDiskMap? map)
     {
-        var name = map is null ? "" : $"disk-{_maps++}";
-        map?.Keep(Path.Combine(folder, name));
+        if (map is null)
+        {
+            Write("");
+            return;
+        }
+
+        var name = $"disk-{_maps}";
+        _maps++;
+        map.Keep(Path.Combine(folder, name));
         Write(name);
     }
 }
@@ -41,8 +49,16 @@ internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(fil
 /// <summary>Reads what a <see cref="StateWriter"/> has written.</summary>
 internal sealed class StateReader(Stream file, string folder) : BinaryReader(file, Encoding.UTF8, leaveOpen: true)
 {
-    public byte[]? ReadBytes() => Read7BitEncodedInt() - 1 is >= 0 and var length ? ReadBytes(length) : null;
+    public byte[]? ReadBytes()
+    {
+        var length = Read7BitEncodedInt() - 1;
+        return length >= 0 ? ReadBytes(length) : null;
+    }
 
-    /// <returns>Where its files lie; null for none.</returns>
-    public string? ReadMap() => ReadString() is { Length: > 0 } name ? Path.Combine(folder, name) : null;
+    /// <returns>The path of the map's files; null for none.</returns>
+    public string? ReadMap()
+    {
+        var name = ReadString();
+        return name.Length > 0 ? Path.Combine(folder, name) : null;
+    }
 }

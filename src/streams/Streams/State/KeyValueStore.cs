@@ -31,10 +31,24 @@ internal class KeyValueStore<TKey, TValue>(
     /// <summary>The value that held at a time; the latest one where the store keeps no history.</summary>
     public virtual Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Get(key);
 
-    public virtual IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null) =>
-        Get(key) is { Has: true } found && DateTimeOffset.FromUnixTimeMilliseconds(found.TimestampMs) is var since && !(since > to || from > to)
-            ? [new(found.Value, since, null)]
-            : [];
+    public virtual IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
+    {
+        var latest = Get(key);
+        if (!latest.Has)
+        {
+            return [];
+        }
+
+        var validFrom = DateTimeOffset.FromUnixTimeMilliseconds(latest.TimestampMs);
+        var beginsAfterRange = to is not null && validFrom > to;
+        var isRangeEmpty = from is not null && to is not null && from > to;
+        if (beginsAfterRange || isRangeEmpty)
+        {
+            return [];
+        }
+
+        return [new(latest.Value, validFrom, Until: null)];
+    }
 
     /// <param name="value">None deletes the entry.</param>
     public PutResult Put(TKey key, in Maybe<TValue> value, long timestampMs)
@@ -56,8 +70,11 @@ internal class KeyValueStore<TKey, TValue>(
         return result;
     }
 
-    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
-        RestoreEntry(key, value is null ? null : Stamp(value, timestampMs), timestampMs);
+    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
+    {
+        var entry = value is null ? null : Stamp(value, timestampMs);
+        RestoreEntry(key, entry, timestampMs);
+    }
 
     public void RestoreWithHeadroom(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
@@ -134,7 +151,8 @@ internal class KeyValueStore<TKey, TValue>(
 
     public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix, ISerde<TPrefix>? format = null)
     {
-        using var bytes = new SerdeBytes<TPrefix>(format ?? SerdeSource.Default.For<TPrefix>(), changelog?.Topic ?? name, isKey: true).Write(prefix);
+        var serde = new SerdeBytes<TPrefix>(format ?? SerdeSource.Default.For<TPrefix>(), changelog?.Topic ?? name, isKey: true);
+        using var bytes = serde.Write(prefix);
         return entries.ScanPrefix(bytes.Span.ToArray()).Select(Read);
     }
 

@@ -21,7 +21,15 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
 
     public static int SizeOf(KeyVersions value) => (int)Math.Min(int.MaxValue, value._entryBytes + ((long)value.Count * VersionBytes));
 
-    /// <summary>One byte for <see cref="IsDoubtful"/>, then each version's time, the length of its entry (-1 for none) and the entry.</summary>
+    /// <remarks>
+    /// <code>
+    /// byte     1 if IsDoubtful, else 0
+    /// for each version:
+    ///   int64  time from which it is valid, big-endian
+    ///   int32  length of its entry, big-endian; -1 for none
+    ///   bytes  entry
+    /// </code>
+    /// </remarks>
     public static byte[] Write(KeyVersions value)
     {
         var bytes = new byte[1 + ((long)value.Count * HeadBytes) + value._entryBytes];
@@ -41,10 +49,13 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
     public static KeyVersions Read(byte[] bytes)
     {
         var versions = new KeyVersions { IsDoubtful = bytes[0] == 1 };
-        for (var rest = bytes.AsSpan(1); !rest.IsEmpty;)
+        var rest = bytes.AsSpan(1);
+        while (!rest.IsEmpty)
         {
+            var fromMs = BinaryPrimitives.ReadInt64BigEndian(rest);
             var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
-            versions.Put(BinaryPrimitives.ReadInt64BigEndian(rest), length < 0 ? null : rest.Slice(HeadBytes, length).ToArray());
+            var entry = length < 0 ? null : rest.Slice(HeadBytes, length).ToArray();
+            versions.Put(fromMs, entry);
             rest = rest[(HeadBytes + Math.Max(0, length))..];
         }
 
@@ -64,7 +75,8 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
         }
         else
         {
-            _versions.Insert(++index, (fromMs, entry));
+            index++;
+            _versions.Insert(index, (fromMs, entry));
         }
 
         return index == Count - 1;
@@ -87,13 +99,14 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
     /// <returns>Whether there were any.</returns>
     public bool Trim(long firstMs)
     {
-        var ended = 0;
-        while (ended + 1 < Count && _versions[ended + 1].FromMs <= firstMs)
+        var expiredCount = 0;
+        while (expiredCount + 1 < Count && _versions[expiredCount + 1].FromMs <= firstMs)
         {
-            _entryBytes -= _versions[ended++].Entry?.Length ?? 0;
+            _entryBytes -= _versions[expiredCount].Entry?.Length ?? 0;
+            expiredCount++;
         }
 
-        _versions.RemoveRange(0, ended);
-        return ended > 0;
+        _versions.RemoveRange(0, expiredCount);
+        return expiredCount > 0;
     }
 }

@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <summary>A map in memory, sorted by key bytes, for stores that scan from the first key or by prefix.</summary>
 internal sealed class OrderedMap : ByteMap
 {
-    private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key)));
+    private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)));
     private readonly Lock _lock = new();
 
     /// <summary>Null if memory is not reserved.</summary>
@@ -59,7 +59,12 @@ internal sealed class OrderedMap : ByteMap
 
             var first = from is null ? min : new Entry(from);
             var last = to is null ? max : new Entry(to);
-            return first.Key.AsSpan().SequenceCompareTo(last.Key) > 0 ? [] : [.. _entries.GetViewBetween(first, last).Select(Pair)];
+            if (first.Key.AsSpan().SequenceCompareTo(last.Key) > 0)
+            {
+                return [];
+            }
+
+            return [.. _entries.GetViewBetween(first, last).Select(Pair)];
         }
     }
 

@@ -66,7 +66,12 @@ internal sealed class PackedEntries
 
         var old = _arena[(uint)slot];
         var growth = Math.Max(0, valueLength) - old.Value.Length;
-        var entry = old.TryResize(valueLength) ? old : Move(ref slot, valueLength);
+        var entry = old;
+        if (!old.TryResize(valueLength))
+        {
+            entry = Move(ref slot, valueLength);
+        }
+
         Bytes += growth;
         return entry;
     }
@@ -79,13 +84,13 @@ internal sealed class PackedEntries
         }
 
         Compact();
-        var at = Find(HashOf(key), key);
-        var position = (uint)_slots[at];
+        var index = Find(HashOf(key), key);
+        var position = (uint)_slots[index];
         if (position != 0)
         {
             Count--;
             Bytes -= StateMemory.EntryBytes + key.Length + _arena[position].Value.Length;
-            FreeSlot(at);
+            FreeSlot(index);
             _arena.Free(position);
         }
     }
@@ -97,7 +102,8 @@ internal sealed class PackedEntries
     /// <param name="willRefill">Whether about as many entries will come again.</param>
     public void Clear(bool willRefill = false)
     {
-        if (_slots.Length == MinSlots || (willRefill && Count >= _slots.Length / 8))
+        var willReuseSlots = willRefill && Count >= _slots.Length / 8;
+        if (_slots.Length == MinSlots || willReuseSlots)
         {
             Array.Clear(_slots);
         }
@@ -117,26 +123,34 @@ internal sealed class PackedEntries
     private int Find(uint hash, ReadOnlySpan<byte> key)
     {
         var slots = _slots;
-        var at = (int)hash & (slots.Length - 1);
-        while (slots[at] != 0 && (slots[at] >> 32 != hash || !key.SequenceEqual(_arena[(uint)slots[at]].Key)))
+        var index = (int)hash & (slots.Length - 1);
+        while (slots[index] != 0)
         {
-            at = (at + 1) & (slots.Length - 1);
+            var slot = slots[index];
+            if (slot >> 32 == hash && key.SequenceEqual(_arena[(uint)slot].Key))
+            {
+                break;
+            }
+
+            index = (index + 1) & (slots.Length - 1);
         }
 
-        return at;
+        return index;
     }
 
     /// <summary>Shifts later slots back into the gap, because a probe ends at the first free slot.</summary>
     private void FreeSlot(int gap)
     {
         var mask = _slots.Length - 1;
-        for (var at = (gap + 1) & mask; _slots[at] != 0; at = (at + 1) & mask)
+        for (var index = (gap + 1) & mask; _slots[index] != 0; index = (index + 1) & mask)
         {
-            var home = (int)(_slots[at] >> 32) & mask;
-            if (((at - home) & mask) >= ((at - gap) & mask))
+            var home = (int)(_slots[index] >> 32) & mask;
+            var distanceFromHome = (index - home) & mask;
+            var distanceFromGap = (index - gap) & mask;
+            if (distanceFromHome >= distanceFromGap)
             {
-                _slots[gap] = _slots[at];
-                gap = at;
+                _slots[gap] = _slots[index];
+                gap = index;
             }
         }
 
@@ -146,13 +160,13 @@ internal sealed class PackedEntries
     /// <summary>Gives an entry a new place, without its value.</summary>
     private PackedEntry Move(ref ulong slot, int valueLength)
     {
-        var from = (uint)slot;
-        var old = _arena[from];
-        var to = _arena.Allocate(PackedEntry.SizeOf(old.Key.Length, valueLength));
-        _arena[to].Initialize(old.Key, valueLength, old.Tag);
-        slot = slot - from + to;
-        _arena.Free(from);
-        return _arena[to];
+        var oldPosition = (uint)slot;
+        var old = _arena[oldPosition];
+        var newPosition = _arena.Allocate(PackedEntry.SizeOf(old.Key.Length, valueLength));
+        _arena[newPosition].Initialize(old.Key, valueLength, old.Tag);
+        slot = slot - oldPosition + newPosition;
+        _arena.Free(oldPosition);
+        return _arena[newPosition];
     }
 
     private void Compact()
@@ -169,7 +183,9 @@ internal sealed class PackedEntries
         {
             var entry = _arena[position];
             var value = entry.Value;
-            var moved = Move(ref _slots[Find(HashOf(entry.Key), entry.Key)], entry.HasValue ? value.Length : PackedEntry.NoValue);
+            var valueLength = entry.HasValue ? value.Length : PackedEntry.NoValue;
+            var index = Find(HashOf(entry.Key), entry.Key);
+            var moved = Move(ref _slots[index], valueLength);
             value.CopyTo(moved.Value);
         }
 
@@ -187,13 +203,13 @@ internal sealed class PackedEntries
                 continue;
             }
 
-            var at = (int)(slot >> 32) & (slots.Length - 1);
-            while (slots[at] != 0)
+            var index = (int)(slot >> 32) & (slots.Length - 1);
+            while (slots[index] != 0)
             {
-                at = (at + 1) & (slots.Length - 1);
+                index = (index + 1) & (slots.Length - 1);
             }
 
-            slots[at] = slot;
+            slots[index] = slot;
         }
 
         _slots = slots;

@@ -4,7 +4,15 @@ using System.Runtime.InteropServices;
 namespace Milena.Streams;
 
 /// <summary>A view of one entry of <see cref="PackedEntries"/>, which is valid until they change.</summary>
-/// <remarks>Three 32-bit numbers precede the key and the value: the key's length (complemented once freed), the value's, and the tag.</remarks>
+/// <remarks>
+/// <code>
+/// position  type   field
+/// 0         int32  length of the key; its bitwise complement once the entry is freed
+/// 4         int32  length of the value; -1 for none
+/// 8         int32  tag
+/// 12        bytes  key, value, and padding up to the alignment
+/// </code>
+/// </remarks>
 internal readonly struct PackedEntry(byte[] array, int start)
 {
     /// <summary>The length of a missing value.</summary>

@@ -6,10 +6,25 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Records that wait, by their time.</summary>
+/// <summary>The records of a stream-table join that wait for their grace period, ordered by timestamp.</summary>
 /// <remarks>
-/// The format is that of Kafka Streams. The key: 0, the time as a 64-bit number, the record's key, a number that makes the key unique. The value:
-/// what <see cref="Write(in Record{TKey, TValue}, ValueTuple{TopicPartition, long}?)"/> says.
+/// The format is that of Kafka Streams. Numbers are big-endian. In the value, a string or byte array is preceded by its
+/// length as an int32, -1 for null.
+/// <code>
+/// key    byte    0
+///        int64   timestamp
+///        bytes   the record's key
+///        int32   sequence number, which makes the key unique
+/// value  int64   timestamp
+///        int64   offset
+///        string  topic
+///        int32   partition
+///        int32   number of headers, followed by each name (string) and value (bytes)
+///        bytes   prior value: always null
+///        bytes   old value: always null
+///        bytes   the record's value
+///        int64   unused
+/// </code>
 /// </remarks>
 internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog) : IManagedStore
 {
@@ -36,13 +51,13 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
         LatestMs = Math.Max(LatestMs, record.TimestampMs);
         _number = (_number + 1) & int.MaxValue;
         using var key = _keys.Write(record.Key);
-        var entry = new byte[KeyOffset + key.Span.Length + sizeof(int)];
-        BinaryPrimitives.WriteInt64BigEndian(entry.AsSpan(1), record.TimestampMs);
-        key.Span.CopyTo(entry.AsSpan(KeyOffset));
-        BinaryPrimitives.WriteInt32BigEndian(entry.AsSpan(entry.Length - sizeof(int)), _number);
+        var storeKey = new byte[KeyOffset + key.Span.Length + sizeof(int)];
+        BinaryPrimitives.WriteInt64BigEndian(storeKey.AsSpan(1), record.TimestampMs);
+        key.Span.CopyTo(storeKey.AsSpan(KeyOffset));
+        BinaryPrimitives.WriteInt32BigEndian(storeKey.AsSpan(storeKey.Length - sizeof(int)), _number);
         var value = Write(record, source);
-        _entries.Put(entry, value);
-        changelog?.Write(entry, value, record.TimestampMs);
+        _entries.Put(storeKey, value);
+        changelog?.Write(storeKey, value, record.TimestampMs);
         return true;
     }
 
@@ -50,14 +65,14 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     public IReadOnlyList<Buffered<TKey, TValue>> FindUntil(long timestampMs)
     {
         var found = new List<Buffered<TKey, TValue>>();
-        foreach (var (entry, value) in _entries.Walk())
+        foreach (var (storeKey, value) in _entries.Walk())
         {
-            if (BinaryPrimitives.ReadInt64BigEndian(entry.AsSpan(1)) > timestampMs)
+            if (BinaryPrimitives.ReadInt64BigEndian(storeKey.AsSpan(1)) > timestampMs)
             {
                 break;
             }
 
-            found.Add(Read(entry, value));
+            found.Add(Read(storeKey, value));
         }
 
         return found;
@@ -85,10 +100,6 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
 
     public void Close() => _entries.Close();
 
-    /// <summary>
-    /// Serializes the timestamp and offset (64 bits each), topic, partition, header count, and each header's name and value. Three values follow, of
-    /// which only the last is present, and then eight unused bytes. Strings and byte arrays have a length prefix, which is -1 for null.
-    /// </summary>
     private byte[] Write(in Record<TKey, TValue> record, (TopicPartition Partition, long Offset)? source)
     {
         var writer = new ArrayBufferWriter<byte>(128);
@@ -112,23 +123,27 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
         return writer.WrittenSpan.ToArray();
     }
 
-    private Buffered<TKey, TValue> Read(byte[] entry, byte[] value)
+    private Buffered<TKey, TValue> Read(byte[] storeKey, byte[] value)
     {
-        var rest = new Reader(value);
-        var timestamp = rest.Long();
-        var offset = rest.Long();
-        var topic = Encoding.UTF8.GetString(rest.Bytes()!);
-        var partition = rest.Int();
-        var headers = new KeyValuePair<string, byte[]?>[rest.Int()];
+        var reader = new Reader(value);
+        var timestamp = reader.Long();
+        var offset = reader.Long();
+        var topic = Encoding.UTF8.GetString(reader.Bytes()!);
+        var partition = reader.Int();
+        var headers = new KeyValuePair<string, byte[]?>[reader.Int()];
         for (var i = 0; i < headers.Length; i++)
         {
-            headers[i] = new KeyValuePair<string, byte[]?>(Encoding.UTF8.GetString(rest.Bytes()!), rest.Bytes());
+            headers[i] = new KeyValuePair<string, byte[]?>(Encoding.UTF8.GetString(reader.Bytes()!), reader.Bytes());
         }
 
-        _ = (rest.Bytes(), rest.Bytes());
-        var key = _keys.Read(entry.AsSpan(KeyOffset, entry.Length - KeyOffset - sizeof(int)));
-        var record = new Record<TKey, TValue>(new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(rest.Bytes())), timestamp, headers);
-        return new Buffered<TKey, TValue>(entry, record, partition < 0 ? null : (new TopicPartition(topic, partition), offset));
+        // Skip the prior and the old value.
+        reader.Bytes();
+        reader.Bytes();
+
+        var key = _keys.Read(storeKey.AsSpan(KeyOffset, storeKey.Length - KeyOffset - sizeof(int)));
+        var record = new Record<TKey, TValue>(new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(reader.Bytes())), timestamp, headers);
+        (TopicPartition, long)? source = partition < 0 ? null : (new TopicPartition(topic, partition), offset);
+        return new Buffered<TKey, TValue>(storeKey, record, source);
     }
 
     private static void Write(ArrayBufferWriter<byte> writer, long value)
@@ -157,7 +172,11 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
 
         public int Int() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
 
-        public byte[]? Bytes() => Int() is >= 0 and var length ? Take(length).ToArray() : null;
+        public byte[]? Bytes()
+        {
+            var length = Int();
+            return length >= 0 ? Take(length).ToArray() : null;
+        }
 
         private ReadOnlySpan<byte> Take(int length)
         {

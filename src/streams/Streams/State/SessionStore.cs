@@ -36,22 +36,39 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public Maybe<TValue> Get(TKey key, Window session)
     {
         using var bytes = _keys.Write(key);
-        return Entries.Get(bytes.Span, session.EndMs) is { } found && StartOf(found) == session.StartMs ? new Maybe<TValue>(Read(found)) : default;
+        if (Entries.Get(bytes.Span, session.EndMs) is not { } entry || StartOf(entry) != session.StartMs)
+        {
+            return default;
+        }
+
+        return new Maybe<TValue>(Read(entry));
     }
 
     /// <summary>The sessions of a key that reach into a span of time, the earliest first.</summary>
     public IReadOnlyList<(Window Window, TValue Value)> Find(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return [.. Entries.Fetch(bytes.Span, fromMs, long.MaxValue).TakeWhile(entry => StartOf(entry.Value) <= toMs)
-            .Select(entry => (new Window(StartOf(entry.Value), entry.StartMs), Read(entry.Value)))];
+        var sessions = new List<(Window Window, TValue Value)>();
+        foreach (var (endMs, entry) in Entries.Fetch(bytes.Span, fromMs, long.MaxValue))
+        {
+            var startMs = StartOf(entry);
+            if (startMs > toMs)
+            {
+                break;
+            }
+
+            sessions.Add((new Window(startMs, endMs), Read(entry)));
+        }
+
+        return sessions;
     }
 
     /// <summary>All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their keys.</summary>
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
-        Entries.FetchAll(fromMs, toMs).OrderBy(entry => entry.StartMs).ThenBy(entry => StartOf(entry.Value))
-            .Select(entry =>
-                (new Windowed<TKey>(_keys.Read(entry.Key), new Window(StartOf(entry.Value), entry.StartMs)), new Maybe<TValue>(Read(entry.Value))));
+        Entries.FetchAll(fromMs, toMs)
+            .OrderBy(entry => entry.StartMs)
+            .ThenBy(entry => StartOf(entry.Value))
+            .Select(entry => DecodeSession(entry.Key, endMs: entry.StartMs, entry.Value));
 
     /// <param name="value">None removes the session.</param>
     public void Put(TKey key, Window session, in Maybe<TValue> value, long timestampMs)
@@ -81,10 +98,14 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         var keyBytes = key[..^WindowBytes];
         var end = BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]);
         var start = BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]);
-        // Apply a deletion only if the start matches too: a session that has grown backwards has the same end as the deleted one.
-        if (value is not null || (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start))
+        if (value is not null)
         {
-            Entries.Put(keyBytes, end, value is null ? null : EntryOf(start, value));
+            Entries.Put(keyBytes, end, EntryOf(start, value));
+        }
+        else if (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start)
+        {
+            // The start must match too: a session that has grown backwards has the same end as the deleted one.
+            Entries.Put(keyBytes, end, null);
         }
     }
 
@@ -107,6 +128,12 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     }
 
     private static long StartOf(byte[] entry) => BinaryPrimitives.ReadInt64BigEndian(entry);
+
+    private (Windowed<TKey> Key, Maybe<TValue> Value) DecodeSession(byte[] key, long endMs, byte[] entry)
+    {
+        var windowedKey = new Windowed<TKey>(_keys.Read(key), new Window(StartOf(entry), endMs));
+        return (windowedKey, new Maybe<TValue>(Read(entry)));
+    }
 
     private TValue Read(byte[] entry) => _values.Read(entry.AsSpan(TimeBytes));
 }

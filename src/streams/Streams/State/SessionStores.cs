@@ -19,15 +19,15 @@ internal static class SessionStores
         }
 
         // Add a millisecond, because a session's end is inclusive: it still accepts records at the last millisecond of the retention.
-        var kept = Milliseconds.Add(Milliseconds.Of(retention), 1);
-        return new StoreDefinition<SessionStore<TKey, TValue>>(
-            name,
-            (store, context, changelog) => new SessionStore<TKey, TValue>(
-                store,
-                context.Memory.CreateWindows($"{store}-{context.Id}", kept, isOrderedByTime: emit == EmitStrategy.OnWindowClose),
-                options?.Keys ?? keys,
-                options?.Values ?? values,
-                changelog))
+        var retentionMs = Milliseconds.Add(Milliseconds.Of(retention), 1);
+        SessionStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
+        {
+            var isOrderedByTime = emit == EmitStrategy.OnWindowClose;
+            var entries = context.Memory.CreateWindows($"{store}-{context.Id}", retentionMs, isOrderedByTime);
+            return new(store, entries, options?.Keys ?? keys, options?.Values ?? values, changelog);
+        }
+
+        return new StoreDefinition<SessionStore<TKey, TValue>>(name, CreateStore)
         {
             Keys = keys,
             IsLogged = options?.IsLogged ?? true,

@@ -25,18 +25,18 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     {
         _arena = arena;
         _positions = GC.AllocateUninitializedArray<uint>(maxCount);
-        ReadOnlySpan<byte> shared = default;
+        ReadOnlySpan<byte> commonPrefix = default;
         foreach (var position in arena.Positions())
         {
             var entry = arena[position];
             if (isWanted(entry))
             {
-                shared = Count == 0 ? entry.Key : shared[..shared.CommonPrefixLength(entry.Key)];
+                commonPrefix = Count == 0 ? entry.Key : commonPrefix[..commonPrefix.CommonPrefixLength(entry.Key)];
                 _positions[Count++] = position;
             }
         }
 
-        Sort(shared.Length);
+        Sort(commonPrefix.Length);
     }
 
     public int Count { get; }
@@ -52,7 +52,9 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
         for (var i = 0; i < Count; i++)
         {
             var entry = EntryAt(i);
-            visit(Lend(entry.Key, keys), entry.HasValue ? Lend(entry.Value, values) : null);
+            var key = Lend(entry.Key, keys);
+            var value = entry.HasValue ? Lend(entry.Value, values) : null;
+            visit(key, value);
         }
     }
 
@@ -61,7 +63,13 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte[] Lend(ReadOnlySpan<byte> bytes, byte[]?[] arraysByLength)
     {
-        var array = bytes.Length < arraysByLength.Length ? arraysByLength[bytes.Length] ??= new byte[bytes.Length] : new byte[bytes.Length];
+        if (bytes.Length >= arraysByLength.Length)
+        {
+            return bytes.ToArray();
+        }
+
+        ref var array = ref arraysByLength[bytes.Length];
+        array ??= new byte[bytes.Length];
         bytes.CopyTo(array);
         return array;
     }
@@ -94,19 +102,20 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
             return;
         }
 
-        var differing = 0UL;
+        var differingBits = 0UL;
         foreach (var digit in digits)
         {
-            differing |= digit ^ digits[0];
+            differingBits |= digit ^ digits[0];
         }
 
-        if (differing == 0)
+        if (differingBits == 0)
         {
             return;
         }
 
         Span<int> ends = stackalloc int[byte.MaxValue + 1];
-        Distribute(digits, positions, Math.Max(0, BitOperations.Log2(differing) - 7), ends);
+        var shift = Math.Max(0, BitOperations.Log2(differingBits) - 7);
+        Distribute(digits, positions, shift, ends);
         var start = 0;
         foreach (var end in ends)
         {
@@ -161,7 +170,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
             {
                 for (var from = next[group]; from < ends[group]; from++)
                 {
-                    var to = next[(byte)(digits[from] >> shift)]++;
+                    var targetGroup = (byte)(digits[from] >> shift);
+                    var to = next[targetGroup]++;
                     (digits[from], digits[to]) = (digits[to], digits[from]);
                     (positions[from], positions[to]) = (positions[to], positions[from]);
                 }
@@ -182,8 +192,12 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
             }
 
             Sort(digits.AsSpan(run.Start..run.End), _positions.AsSpan(run.Start..run.End));
-            for (int start = run.Start, end = start + 1; start < run.End; start = end++)
+
+            // Keys with equal digits form a run, which their next bytes sort.
+            var start = run.Start;
+            while (start < run.End)
             {
+                var end = start + 1;
                 while (end < run.End && digits[end] == digits[start])
                 {
                     end++;
@@ -193,6 +207,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
                 {
                     runs.Push((start, end, run.Depth + DigitBytes));
                 }
+
+                start = end;
             }
         }
     }

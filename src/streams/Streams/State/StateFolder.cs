@@ -44,7 +44,7 @@ internal sealed class StateFolder(string directory, string applicationId)
     }
 
     /// <exception cref="IOException">The disk fails, or has little space. Nothing is left then.</exception>
-    public void Save(IPersistentStore store, int partition, StoreCheckpoint position)
+    public void Save(IPersistentStore store, int partition, StoreCheckpoint checkpoint)
     {
         var folder = Directory.CreateDirectory(Temporary()).FullName;
         try
@@ -60,9 +60,9 @@ internal sealed class StateFolder(string directory, string applicationId)
             {
                 using var writer = new StateWriter(file, folder);
                 writer.Write($"{Version} {store.Shape}");
-                writer.Write(position.TopicId.ToString());
-                writer.Write(position.Offset);
-                writer.Write(position.At.ToUnixTimeMilliseconds());
+                writer.Write(checkpoint.TopicId.ToString());
+                writer.Write(checkpoint.Offset);
+                writer.Write(checkpoint.At.ToUnixTimeMilliseconds());
                 store.Save(writer);
                 File.WriteAllBytes(Path.Combine(folder, ChecksumFile), ChecksumOf(file));
             }
@@ -77,10 +77,10 @@ internal sealed class StateFolder(string directory, string applicationId)
     }
 
     /// <summary>Removes a store's saved state from the folder, and loads it if its position is usable.</summary>
-    /// <param name="fits">Decides by the position. The store is emptied only after that.</param>
+    /// <param name="isUsable">Decides by the position. The store is emptied only after that.</param>
     /// <returns>Null if the store was left unchanged.</returns>
     /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
-    public async Task<StoreCheckpoint?> TakeAsync(IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> fits)
+    public async Task<StoreCheckpoint?> TakeAsync(IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> isUsable)
     {
         var saved = FindFolder(store, partition);
         if (saved is null)
@@ -107,16 +107,18 @@ internal sealed class StateFolder(string directory, string applicationId)
                 return null;
             }
 
-            var position =
-                new StoreCheckpoint(Guid.Parse(reader.ReadString()), reader.ReadInt64(), DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64()));
-            if (!await fits(position))
+            var topicId = Guid.Parse(reader.ReadString());
+            var offset = reader.ReadInt64();
+            var savedAt = DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64());
+            var checkpoint = new StoreCheckpoint(topicId, offset, savedAt);
+            if (!await isUsable(checkpoint))
             {
                 return null;
             }
 
             store.Close();
             store.Load(reader);
-            return position;
+            return checkpoint;
         }
         finally
         {
@@ -139,9 +141,15 @@ internal sealed class StateFolder(string directory, string applicationId)
     public void DeleteAll() => FindRoots().ForEach(Delete);
 
     /// <summary>Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.</summary>
-    private static string? FindExactly(string parent, string name) => Directory.Exists(Path.Combine(parent, name))
-        ? Directory.EnumerateDirectories(parent).FirstOrDefault(folder => Path.GetFileName(folder) == name)
-        : null;
+    private static string? FindExactly(string parent, string name)
+    {
+        if (!Directory.Exists(Path.Combine(parent, name)))
+        {
+            return null;
+        }
+
+        return Directory.EnumerateDirectories(parent).FirstOrDefault(folder => Path.GetFileName(folder) == name);
+    }
 
     private static FileStream Open(string folder, FileMode mode) =>
         new(Path.Combine(folder, EntriesFile), mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16);

@@ -29,11 +29,11 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes, Action<long>?
 
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <param name="kept">The files to continue with; null for an empty map.</param>
-    public IDiskMap OpenDisk(string name, string? kept = null)
+    /// <param name="savedPath">The files to continue with; null for an empty map.</param>
+    public IDiskMap OpenDisk(string name, string? savedPath = null)
     {
         _hasOpenedDisk = true;
-        return GuardedDisk.Open(disk!, name, kept);
+        return GuardedDisk.Open(disk!, name, savedPath);
     }
 
     /// <returns>Null if memory is not reserved.</returns>
@@ -44,8 +44,13 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes, Action<long>?
     public BufferEntries CreateBuffer(string name) => disk is null ? new MemoryBuffer() : new GrowingBuffer(name, this);
 
     /// <inheritdoc cref="MemoryWindows(long, bool)" path="/param"/>
-    public WindowEntries CreateWindows(string name, long retentionMs, bool isOrderedByTime = false) =>
-        disk is null
-            ? new MemoryWindows(retentionMs, isOrderedByTime) { Size = CreateSize() }
-            : new GrowingWindows(name, this, retentionMs, isOrderedByTime);
+    public WindowEntries CreateWindows(string name, long retentionMs, bool isOrderedByTime = false)
+    {
+        if (disk is null)
+        {
+            return new MemoryWindows(retentionMs, isOrderedByTime) { Size = CreateSize() };
+        }
+
+        return new GrowingWindows(name, this, retentionMs, isOrderedByTime);
+    }
 }

@@ -35,8 +35,19 @@ internal abstract class StoreDefinition(string name)
     /// <summary>
     /// Whether the application deletes expired entries from the changelog. The topic settings may leave that to the brokers instead.
     /// </summary>
-    public bool IsPurged => IsLogged && Retention is not null && !TopicSettings.ContainsKey("retention.ms")
-        && TopicSettings.GetValueOrDefault("cleanup.policy", "delete").Contains("delete", StringComparison.Ordinal);
+    public bool IsPurged
+    {
+        get
+        {
+            if (!IsLogged || Retention is null || TopicSettings.ContainsKey("retention.ms"))
+            {
+                return false;
+            }
+
+            var cleanupPolicy = TopicSettings.GetValueOrDefault("cleanup.policy", "delete");
+            return cleanupPolicy.Contains("delete", StringComparison.Ordinal);
+        }
+    }
 
     public abstract IManagedStore Create(TaskContext context, Changelog? changelog);
 }

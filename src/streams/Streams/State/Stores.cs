@@ -9,36 +9,53 @@ internal static class Stores
     public static StoreDefinition KeyValue<TKey, TValue>(
         string name, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, bool isGlobal = false)
     {
+        var topicSettings = options?.TopicSettings ?? new Dictionary<string, string>();
         if (options?.History is not null)
         {
             RejectOwn(name, options, "a history");
+            topicSettings = KeepHistory(options.TopicSettings, options.History.Value);
         }
 
-        ByteMap MapOf(TaskContext context) => options?.OwnStore is { } open
-            ? new OwnMap($"{name}-{context.Id}", open($"{name}-{context.Id}"))
-            : context.Memory.CreateMap($"{name}-{context.Id}");
-        return new StoreDefinition<KeyValueStore<TKey, TValue>>(
-            name,
-            (store, context, changelog) => options?.History is { } history
-                ? new VersionedStore<TKey, TValue>(store, MapOf(context), history, options.Keys ?? keys, options.Values ?? values, context, changelog)
-                : new KeyValueStore<TKey, TValue>(store, MapOf(context), options?.Keys ?? keys, options?.Values ?? values, context, changelog))
+        return new StoreDefinition<KeyValueStore<TKey, TValue>>(name, CreateStore)
         {
             IsGlobal = isGlobal,
             Keys = keys,
             IsLogged = options?.IsLogged ?? true,
-            TopicSettings = options?.History is { } kept
-                ? KeepHistory(options.TopicSettings, kept)
-                : options?.TopicSettings ?? new Dictionary<string, string>(),
+            TopicSettings = topicSettings,
         };
+
+        KeyValueStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
+        {
+            var map = CreateMap(context);
+            var keySerde = options?.Keys ?? keys;
+            var valueSerde = options?.Values ?? values;
+            if (options?.History is { } history)
+            {
+                return new VersionedStore<TKey, TValue>(store, map, history, keySerde, valueSerde, context, changelog);
+            }
+
+            return new KeyValueStore<TKey, TValue>(store, map, keySerde, valueSerde, context, changelog);
+        }
+
+        ByteMap CreateMap(TaskContext context)
+        {
+            var mapName = $"{name}-{context.Id}";
+            if (options?.OwnStore is { } openOwnStore)
+            {
+                return new OwnMap(mapName, openOwnStore(mapName));
+            }
+
+            return context.Memory.CreateMap(mapName);
+        }
     }
 
     /// <exception cref="ArgumentException">The options name a store of the application's own.</exception>
-    public static void RejectOwn<TKey, TValue>(string name, Materialized<TKey, TValue>? options, string what)
+    public static void RejectOwn<TKey, TValue>(string name, Materialized<TKey, TValue>? options, string feature)
     {
         if (options?.OwnStore is not null)
         {
             throw new ArgumentException(
-                $"The store {name} has {what}, and {nameof(options.OwnStore)} is for one value of each key. Use {nameof(StreamsOptions.Disk)}.",
+                $"The store {name} has {feature}, and {nameof(options.OwnStore)} is for one value of each key. Use {nameof(StreamsOptions.Disk)}.",
                 nameof(options));
         }
     }
@@ -58,16 +75,14 @@ internal static class Stores
                 nameof(options));
         }
 
-        return new StoreDefinition<WindowStore<TKey, TValue>>(
-            name,
-            (store, context, changelog) => new WindowStore<TKey, TValue>(
-                store,
-                context.Memory.CreateWindows(
-                    $"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime: emit == EmitStrategy.OnWindowClose),
-                windows.Length,
-                options?.Keys ?? keys,
-                options?.Values ?? values,
-                changelog))
+        WindowStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
+        {
+            var isOrderedByTime = emit == EmitStrategy.OnWindowClose;
+            var entries = context.Memory.CreateWindows($"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime);
+            return new(store, entries, windows.Length, options?.Keys ?? keys, options?.Values ?? values, changelog);
+        }
+
+        return new StoreDefinition<WindowStore<TKey, TValue>>(name, CreateStore)
         {
             Keys = keys,
             IsLogged = options?.IsLogged ?? true,
@@ -80,9 +95,9 @@ internal static class Stores
     /// <summary>A version may be compacted away only when it is no part of the history any more.</summary>
     private static Dictionary<string, string> KeepHistory(IReadOnlyDictionary<string, string> settings, TimeSpan history)
     {
-        const string Lag = "min.compaction.lag.ms";
-        var all = new Dictionary<string, string>(settings);
-        all.TryAdd(Lag, (history + TimeSpan.FromDays(1)).TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture));
-        return all;
+        var lag = history + TimeSpan.FromDays(1);
+        var extended = new Dictionary<string, string>(settings);
+        extended.TryAdd("min.compaction.lag.ms", lag.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture));
+        return extended;
     }
 }

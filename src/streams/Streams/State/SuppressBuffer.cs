@@ -29,10 +29,15 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     public void Put(long timeMs, in Record<TKey, Change<TValue>> record)
     {
         using var keyBytes = _keys.Write(record.Key);
-        var waiting = entries.Get(keyBytes.Span);
+        var buffered = entries.Get(keyBytes.Span);
         var old = Write(record.Value.Old);
         var leavesAt = timeMs;
-        var prior = waiting is null ? old : BufferedChange.Read(waiting, out leavesAt).Prior;
+        var prior = old;
+        if (buffered is not null)
+        {
+            prior = BufferedChange.Read(buffered, out leavesAt).Prior;
+        }
+
         var change = new BufferedChange(context.Source, record.TimestampMs, record.Headers, prior, old, Write(record.Value.New));
         entries.Put(keyBytes.Span, leavesAt, change.Write(leavesAt), change.SizeWith(keyBytes.Span.Length));
         Changed(keyBytes.Span);
@@ -41,19 +46,20 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     /// <summary>The entry that leaves next, and where its record came from.</summary>
     public (Record<TKey, Change<TValue>> Record, (TopicPartition Partition, long Offset)? Source) PeekFirst()
     {
-        var (_, key, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
-        var change = BufferedChange.Read(value, out _);
-        return (new Record<TKey, Change<TValue>>(
-            new Maybe<TKey>(_keys.Read(key)), new Maybe<Change<TValue>>(new Change<TValue>(Read(change.New), Read(change.Old))), change.TimestampMs,
-            change.Headers), change.Source);
+        var (_, keyBytes, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
+        var buffered = BufferedChange.Read(value, out _);
+        var key = new Maybe<TKey>(_keys.Read(keyBytes));
+        var change = new Maybe<Change<TValue>>(new Change<TValue>(Read(buffered.New), Read(buffered.Old)));
+        var record = new Record<TKey, Change<TValue>>(key, change, buffered.TimestampMs, buffered.Headers);
+        return (record, buffered.Source);
     }
 
     public void RemoveFirst()
     {
-        if (entries.First is var (_, key, _))
+        if (entries.First is { } first)
         {
-            entries.Remove(key);
-            Changed(key);
+            entries.Remove(first.Key);
+            Changed(first.Key);
         }
     }
 
@@ -62,9 +68,15 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     public bool TryGetPrior(TKey key, out Maybe<TValue> prior)
     {
         using var bytes = _keys.Write(key);
-        var waiting = entries.Get(bytes.Span);
-        prior = waiting is null ? default : Read(BufferedChange.Read(waiting, out _).Prior);
-        return waiting is not null;
+        var buffered = entries.Get(bytes.Span);
+        if (buffered is null)
+        {
+            prior = default;
+            return false;
+        }
+
+        prior = Read(BufferedChange.Read(buffered, out _).Prior);
+        return true;
     }
 
     /// <summary>Writes the changes to the changelog. An entry that was added and removed since the last call is written as a tombstone.</summary>
@@ -78,8 +90,9 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var key in _changed)
         {
-            var waiting = entries.Get(key);
-            changelog.Write(key, waiting?.AsMemory(), now, waiting is null ? null : BufferedChange.Version);
+            var buffered = entries.Get(key);
+            var headers = buffered is null ? null : BufferedChange.Version;
+            changelog.Write(key, buffered?.AsMemory(), now, headers);
         }
 
         _changed.Clear();

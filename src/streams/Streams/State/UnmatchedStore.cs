@@ -5,13 +5,30 @@ namespace Milena.Streams;
 
 /// <summary>Holds the records of a stream join that have no partner yet, until their window closes.</summary>
 /// <remarks>
-/// The format is that of Kafka Streams. The key: the time as a 64-bit number, 1 for the side on which the join was called and 0 for the other, the
-/// record's key. The value is a list: 1, how many there are, and for each its length with the byte that follows, the side again, the record's value.
+/// The format is that of Kafka Streams. Numbers are big-endian.
+/// <code>
+/// key    int64  timestamp
+///        byte   side: 1 for the stream on which the join was called, 0 for the other
+///        bytes  the record's key
+/// value  byte   1
+///        int32  number of elements
+///        for each element:
+///          int32  length of the next two fields
+///          byte   side
+///          bytes  the record's value
+/// </code>
 /// </remarks>
 internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Changelog? changelog, StoreSize? size = null) : IManagedStore
 {
-    private const int KeyOffset = sizeof(long) + sizeof(byte);
-    private const int ListOffset = sizeof(byte) + sizeof(int);
+    private const int SideOffset = sizeof(long);
+    private const int KeyOffset = SideOffset + sizeof(byte);
+    private const int CountOffset = sizeof(byte);
+    private const int ElementsOffset = CountOffset + sizeof(int);
+    private const int ElementHeaderBytes = sizeof(int) + sizeof(byte);
+    private const byte ThisSide = 1;
+    private const byte OtherSide = 0;
+
+    private static readonly byte[] EmptyList = [1, 0, 0, 0, 0];
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly OrderedMap _entries = new() { Size = size };
@@ -27,47 +44,60 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
     {
         NextMs = Math.Min(NextMs, timestampMs);
-        var entry = KeyOf(key, timestampMs, isThis);
-        var before = _entries.Get(entry) ?? [1, 0, 0, 0, 0];
-        var list = new byte[before.Length + sizeof(int) + sizeof(byte) + value.Length];
-        before.CopyTo(list, 0);
-        BinaryPrimitives.WriteInt32BigEndian(list.AsSpan(1), BinaryPrimitives.ReadInt32BigEndian(before.AsSpan(1)) + 1);
-        BinaryPrimitives.WriteInt32BigEndian(list.AsSpan(before.Length), sizeof(byte) + value.Length);
-        list[before.Length + sizeof(int)] = entry[sizeof(long)];
-        value.CopyTo(list.AsSpan(before.Length + sizeof(int) + sizeof(byte)));
-        _entries.Put(entry, list);
-        changelog?.Write(entry, list, recordTimeMs);
+        var storeKey = KeyOf(key, timestampMs, isThis);
+        var list = AppendElement(_entries.Get(storeKey) ?? EmptyList, storeKey[SideOffset], value);
+        _entries.Put(storeKey, list);
+        changelog?.Write(storeKey, list, recordTimeMs);
     }
 
-    /// <summary>Takes records away that have found a partner.</summary>
+    /// <summary>Removes the records that have found a partner.</summary>
     public void Remove(TKey key, long timestampMs, bool isThis, long recordTimeMs)
     {
-        var entry = KeyOf(key, timestampMs, isThis);
-        if (_entries.Get(entry) is not null)
+        var storeKey = KeyOf(key, timestampMs, isThis);
+        if (_entries.Get(storeKey) is not null)
         {
-            Remove(entry, recordTimeMs);
+            Remove(storeKey, recordTimeMs);
         }
     }
 
-    public void Remove(byte[] entry, long recordTimeMs)
+    public void Remove(byte[] storeKey, long recordTimeMs)
     {
-        _entries.Remove(entry);
-        changelog?.Write(entry, null, recordTimeMs);
+        _entries.Remove(storeKey);
+        changelog?.Write(storeKey, null, recordTimeMs);
     }
 
     /// <summary>The records that can no longer get a partner.</summary>
-    /// <param name="thisMs">How long after a record's time one may come, for the side on which the join was called.</param>
+    /// <param name="thisMs">How long after a record's time a partner may come, for the side on which the join was called.</param>
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
-        var all = _entries.Walk().Select(pair => new Waiting(pair.Key, pair.Value));
-        bool IsClosed(Waiting entry) => entry.TimestampMs + (entry.IsThis ? thisMs : otherMs) < nowMs;
-        NextMs = FindNextSearchMs(all, IsClosed);
-        return
-        [
-            .. all.TakeWhile(entry => entry.TimestampMs + Math.Min(thisMs, otherMs) < nowMs).Where(IsClosed).Select(entry =>
-                new Unmatched<TKey>(entry.Key, _keys.Read(entry.Key.AsSpan(KeyOffset)), entry.TimestampMs, entry.IsThis, ValuesOf(entry.List))),
-        ];
+        var entries = _entries.Walk().Select(pair => new Waiting(pair.Key, pair.Value));
+        NextMs = FindNextSearchMs(entries, IsClosed);
+
+        var shorterWaitMs = Math.Min(thisMs, otherMs);
+        var closed = new List<Unmatched<TKey>>();
+        foreach (var entry in entries)
+        {
+            if (entry.TimestampMs + shorterWaitMs >= nowMs)
+            {
+                // Entries are sorted by time, so all later ones are open too, on either side.
+                break;
+            }
+
+            if (IsClosed(entry))
+            {
+                var key = _keys.Read(entry.Key.AsSpan(KeyOffset));
+                closed.Add(new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ValuesOf(entry.List)));
+            }
+        }
+
+        return closed;
+
+        bool IsClosed(Waiting entry)
+        {
+            var waitMs = entry.IsThis ? thisMs : otherMs;
+            return entry.TimestampMs + waitMs < nowMs;
+        }
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
@@ -89,11 +119,11 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// The time of the record that follows the oldest open records of both sides, or else of the last one. Any time from the oldest open record on
     /// gives the same results; with this one they come at the same moment as in Kafka Streams, and a record is examined only a few times.
     /// </summary>
-    private static long FindNextSearchMs(IEnumerable<Waiting> all, Func<Waiting, bool> isClosed)
+    private static long FindNextSearchMs(IEnumerable<Waiting> entries, Func<Waiting, bool> isClosed)
     {
         var openSides = new HashSet<bool>();
         var lastMs = long.MaxValue;
-        foreach (var record in all.SelectMany(entry => Enumerable.Repeat(entry, entry.Count)))
+        foreach (var record in entries.SelectMany(entry => Enumerable.Repeat(entry, entry.Count)))
         {
             if (openSides.Count == 2)
             {
@@ -110,13 +140,28 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
         return lastMs;
     }
 
+    private static byte[] AppendElement(byte[] list, byte side, ReadOnlySpan<byte> value)
+    {
+        var extended = new byte[list.Length + ElementHeaderBytes + value.Length];
+        list.CopyTo(extended, 0);
+        var count = BinaryPrimitives.ReadInt32BigEndian(list.AsSpan(CountOffset));
+        BinaryPrimitives.WriteInt32BigEndian(extended.AsSpan(CountOffset), count + 1);
+
+        var element = extended.AsSpan(list.Length);
+        BinaryPrimitives.WriteInt32BigEndian(element, sizeof(byte) + value.Length);
+        element[sizeof(int)] = side;
+        value.CopyTo(element[ElementHeaderBytes..]);
+        return extended;
+    }
+
     private static List<byte[]> ValuesOf(byte[] list)
     {
         var values = new List<byte[]>();
-        for (var rest = list.AsSpan(ListOffset); rest.Length > 0;)
+        var rest = list.AsSpan(ElementsOffset);
+        while (rest.Length > 0)
         {
             var length = BinaryPrimitives.ReadInt32BigEndian(rest);
-            values.Add(rest.Slice(sizeof(int) + sizeof(byte), length - sizeof(byte)).ToArray());
+            values.Add(rest.Slice(ElementHeaderBytes, length - sizeof(byte)).ToArray());
             rest = rest[(sizeof(int) + length)..];
         }
 
@@ -126,19 +171,19 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     private byte[] KeyOf(TKey key, long timestampMs, bool isThis)
     {
         using var bytes = _keys.Write(key);
-        var entry = new byte[KeyOffset + bytes.Span.Length];
-        BinaryPrimitives.WriteInt64BigEndian(entry, timestampMs);
-        entry[sizeof(long)] = isThis ? (byte)1 : (byte)0;
-        bytes.Span.CopyTo(entry.AsSpan(KeyOffset));
-        return entry;
+        var storeKey = new byte[KeyOffset + bytes.Span.Length];
+        BinaryPrimitives.WriteInt64BigEndian(storeKey, timestampMs);
+        storeKey[SideOffset] = isThis ? ThisSide : OtherSide;
+        bytes.Span.CopyTo(storeKey.AsSpan(KeyOffset));
+        return storeKey;
     }
 
     /// <summary>The records of one key, time and side, as stored.</summary>
     private readonly record struct Waiting(byte[] Key, byte[] List)
     {
         public long TimestampMs => BinaryPrimitives.ReadInt64BigEndian(Key);
-        public bool IsThis => Key[sizeof(long)] == 1;
-        public int Count => BinaryPrimitives.ReadInt32BigEndian(List.AsSpan(1));
+        public bool IsThis => Key[SideOffset] == ThisSide;
+        public int Count => BinaryPrimitives.ReadInt32BigEndian(List.AsSpan(CountOffset));
     }
 }
 

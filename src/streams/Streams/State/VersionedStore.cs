@@ -22,13 +22,9 @@ internal sealed class VersionedStore<TKey, TValue>(
     public override IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
     {
         using var bytes = Keys.Write(key);
-        return _versions.Between(bytes.Span, from?.ToUnixTimeMilliseconds() ?? long.MinValue, to?.ToUnixTimeMilliseconds() ?? long.MaxValue)
-            .ConvertAll(version =>
-            {
-                var read = Read(version.Entry);
-                var until = version.UntilMs is { } untilMs ? DateTimeOffset.FromUnixTimeMilliseconds(untilMs) : (DateTimeOffset?)null;
-                return new Versioned<TValue>(read.Value, DateTimeOffset.FromUnixTimeMilliseconds(read.TimestampMs), until);
-            });
+        var fromMs = from?.ToUnixTimeMilliseconds() ?? long.MinValue;
+        var toMs = to?.ToUnixTimeMilliseconds() ?? long.MaxValue;
+        return _versions.Between(bytes.Span, fromMs, toMs).ConvertAll(version => DecodeVersion(version.Entry, version.UntilMs));
     }
 
     public override void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) =>
@@ -73,7 +69,19 @@ internal sealed class VersionedStore<TKey, TValue>(
     private PutResult PutEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs, bool isRestored)
     {
         var result = _versions.Put(key, entry, timestampMs, isRestored);
-        return result == PutResult.Latest ? base.PutEntry(key, entry, timestampMs) : result;
+        if (result != PutResult.Latest)
+        {
+            return result;
+        }
+
+        return base.PutEntry(key, entry, timestampMs);
+    }
+
+    private Versioned<TValue> DecodeVersion(byte[] entry, long? untilMs)
+    {
+        var stamped = Read(entry);
+        DateTimeOffset? until = untilMs is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(untilMs.Value);
+        return new Versioned<TValue>(stamped.Value, DateTimeOffset.FromUnixTimeMilliseconds(stamped.TimestampMs), until);
     }
 
     /// <summary>Every version is written, as all are part of the history.</summary>

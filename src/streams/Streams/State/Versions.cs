@@ -39,10 +39,15 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     {
         lock (_lock)
         {
-            var isOld = fromMs < FirstMs;
+            var isBeforeHistory = fromMs < FirstMs;
+            if (isBeforeHistory && !isRestored)
+            {
+                return PutResult.Refused;
+            }
+
             // Refused entries are in the changelog too, and the latest value follows them only if the task reached its next commit. So do not let
             // them replace a known value.
-            if (isOld && (!isRestored || Get(key) is { IsDoubtful: false }))
+            if (isBeforeHistory && Get(key) is { IsDoubtful: false })
             {
                 return PutResult.Refused;
             }
@@ -50,9 +55,9 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
             _latestMs = Math.Max(_latestMs, fromMs);
             Sweep();
             // Compaction may have removed the value that was originally accepted. Of the remaining old records, the last one counts.
-            var known = isOld ? null : Get(key);
+            var known = isBeforeHistory ? null : Get(key);
             var versions = known ?? new KeyVersions();
-            versions.IsDoubtful = isOld;
+            versions.IsDoubtful = isBeforeHistory;
             var isLatest = versions.Put(fromMs, entry);
             versions.Trim(FirstMs);
             if (known is null || growing is not null)
@@ -69,9 +74,19 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     {
         lock (_lock)
         {
-            return Get(key) is { } versions && versions.LastUntil(atMs) is >= 0 and var index && (atMs >= FirstMs || index == versions.Count - 1)
-                ? versions[index].Entry
-                : null;
+            if (Get(key) is not { } versions)
+            {
+                return null;
+            }
+
+            var index = versions.LastUntil(atMs);
+            if (index < 0)
+            {
+                return null;
+            }
+
+            var isLatest = index == versions.Count - 1;
+            return isLatest || atMs >= FirstMs ? versions[index].Entry : null;
         }
     }
 
@@ -81,11 +96,16 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         lock (_lock)
         {
             var found = new List<(byte[], long?)>();
-            var versions = fromMs <= toMs ? Get(key) : null;
-            for (var i = 0; i < versions?.Count && versions[i].FromMs <= toMs; i++)
+            if (fromMs > toMs || Get(key) is not { } versions)
+            {
+                return found;
+            }
+
+            for (var i = 0; i < versions.Count && versions[i].FromMs <= toMs; i++)
             {
                 long? untilMs = i + 1 < versions.Count ? versions[i + 1].FromMs : null;
-                if (versions[i].Entry is { } entry && (untilMs is null || untilMs > Math.Max(fromMs, FirstMs)))
+                var reachesIntoRange = untilMs is null || untilMs > Math.Max(fromMs, FirstMs);
+                if (reachesIntoRange && versions[i].Entry is { } entry)
                 {
                     found.Add((entry, untilMs));
                 }
@@ -127,8 +147,9 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     {
         lock (_lock)
         {
-            (_latestMs, _sweptMs) = (reader.ReadInt64(), reader.ReadInt64());
-            for (var left = reader.ReadInt32(); left > 0; left--)
+            _latestMs = reader.ReadInt64();
+            _sweptMs = reader.ReadInt64();
+            for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
             {
                 _inMemory.Add(reader.ReadBytes()!, KeyVersions.Read(reader.ReadBytes()!));
             }
@@ -149,8 +170,15 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         }
     }
 
-    private KeyVersions? Get(ReadOnlySpan<byte> key) => growing is not null ? growing.Get(key)
-        : _inMemory.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var versions) ? versions : null;
+    private KeyVersions? Get(ReadOnlySpan<byte> key)
+    {
+        if (growing is not null)
+        {
+            return growing.Get(key);
+        }
+
+        return _inMemory.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var versions) ? versions : null;
+    }
 
     /// <param name="versions">Null removes the key.</param>
     private void Set(ReadOnlySpan<byte> key, KeyVersions? versions)
@@ -173,7 +201,9 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     /// <summary>Trims all keys, each time that a quarter of the history has passed.</summary>
     private void Sweep()
     {
-        if (--_putsBeforeSweep > 0 || _latestMs - _sweptMs < Math.Max(1, historyMs / 4))
+        _putsBeforeSweep--;
+        var sweepIntervalMs = Math.Max(1, historyMs / 4);
+        if (_putsBeforeSweep > 0 || _latestMs - _sweptMs < sweepIntervalMs)
         {
             return;
         }
@@ -184,7 +214,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         foreach (var (key, versions) in growing?.Scan(null, null) ?? _inMemory)
         {
             var isTrimmed = versions.Trim(FirstMs);
-            if (versions is [(var fromMs, null)] && fromMs < FirstMs)
+            var isExpiredTombstone = versions is [(var fromMs, null)] && fromMs < FirstMs;
+            if (isExpiredTombstone)
             {
                 Set(key, null);
             }

@@ -71,7 +71,9 @@ internal abstract class WindowEntries(long retentionMs)
     {
         lock (Lock)
         {
-            (_latestMs, _limitMs, ReachedMs) = (reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64());
+            _latestMs = reader.ReadInt64();
+            _limitMs = reader.ReadInt64();
+            ReachedMs = reader.ReadInt64();
             LoadEntries(reader);
         }
     }
@@ -92,6 +94,7 @@ internal abstract class WindowEntries(long retentionMs)
         return startMs >= FirstMs;
     }
 
+    /// <summary>Frees entries that begin before <see cref="FirstMs"/>. Called under the lock.</summary>
     protected abstract void Release();
 }
 
@@ -114,9 +117,12 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            return startMs >= FirstMs && Find(key) is { } windows && windows.IndexOfWindow(startMs) is >= 0 and var index
-                ? windows[index].Value
-                : null;
+            if (startMs < FirstMs || Find(key) is not { } windows)
+            {
+                return null;
+            }
+
+            return FindValue(windows, startMs);
         }
     }
 
@@ -137,19 +143,17 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
                     return true;
                 }
 
-                Size?.Add(SizeOfKey(key));
-                windows = new List<(long, byte[])>(1);
-                _byKey.GetAlternateLookup<ReadOnlySpan<byte>>()[key] = windows;
+                windows = AddKey(key);
             }
 
-            Size?.Add(SizeOf(value) - SizeOf(windows.IndexOfWindow(startMs) is >= 0 and var index ? windows[index].Value : null));
-            var count = windows.Count;
+            Size?.Add(SizeOf(value) - SizeOf(FindValue(windows, startMs)));
+            var countBefore = windows.Count;
             windows.PutWindow(startMs, value);
-            if (windows.Count < count)
+            if (windows.Count < countBefore)
             {
                 _byTime?.Remove((startMs, key.ToArray()));
             }
-            else if (windows.Count > count)
+            else if (windows.Count > countBefore)
             {
                 _byTime?.Add((startMs, KeyIn(_byKey, key)));
             }
@@ -170,8 +174,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
             var windows = Find(key);
             if (windows is null)
             {
-                Size?.Add(SizeOfKey(key));
-                _byKey.GetAlternateLookup<ReadOnlySpan<byte>>()[key] = windows = new List<(long, byte[])>(1);
+                windows = AddKey(key);
             }
 
             var copy = value.ToArray();
@@ -184,8 +187,13 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            var first = Math.Max(fromMs, FirstMs);
-            return first > toMs || Find(key) is not { } windows ? [] : windows.Between(first, toMs);
+            var firstMs = Math.Max(fromMs, FirstMs);
+            if (firstMs > toMs || Find(key) is not { } windows)
+            {
+                return [];
+            }
+
+            return windows.Between(firstMs, toMs);
         }
     }
 
@@ -194,25 +202,32 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         List<(byte[] Key, long StartMs, byte[] Value)> found;
         lock (Lock)
         {
-            var first = Math.Max(fromMs, FirstMs);
-            if (first > toMs)
+            var firstMs = Math.Max(fromMs, FirstMs);
+            if (firstMs > toMs)
             {
                 return [];
             }
 
             if (_byTime is not null)
             {
-                return [.. _byTime.GetViewBetween((first, []), (toMs, null))
+                return [.. _byTime.GetViewBetween((firstMs, []), (toMs, null))
                     .Select(window => (window.Key!, window.StartMs, ValueOf(window.Key!, window.StartMs)))];
             }
 
-            found = [.. _byKey.SelectMany(entry => entry.Value.Where(window => window.StartMs >= first
-                && window.StartMs <= toMs).Select(window => (entry.Key, window.StartMs, window.Value)))];
+            found = [];
+            foreach (var (key, windows) in _byKey)
+            {
+                foreach (var (startMs, value) in windows)
+                {
+                    if (startMs >= firstMs && startMs <= toMs)
+                    {
+                        found.Add((key, startMs, value));
+                    }
+                }
+            }
         }
 
-        found.Sort(static (one, other) => one.StartMs != other.StartMs
-            ? one.StartMs.CompareTo(other.StartMs)
-            : one.Key.AsSpan().SequenceCompareTo(other.Key));
+        found.Sort(static (left, right) => WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
         return found;
     }
 
@@ -243,12 +258,13 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     protected override void LoadEntries(StateReader reader)
     {
-        for (var keys = reader.ReadInt32(); keys > 0; keys--)
+        for (var remainingKeys = reader.ReadInt32(); remainingKeys > 0; remainingKeys--)
         {
             var key = reader.ReadBytes()!;
             var count = reader.ReadInt32();
             Size?.Add(SizeOfKey(key));
-            var windows = _byKey[key] = new List<(long StartMs, byte[] Value)>(count);
+            var windows = new List<(long StartMs, byte[] Value)>(count);
+            _byKey[key] = windows;
             for (var i = 0; i < count; i++)
             {
                 windows.Add((reader.ReadInt64(), reader.ReadBytes()!));
@@ -260,11 +276,34 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     /// <summary>Returns the key array that the dictionary already holds, so that the index needs no copy.</summary>
     private static byte[] KeyIn(Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
-        byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var held, out _) ? held : key.ToArray();
+        byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var storedKey, out _) ? storedKey : key.ToArray();
 
     private static long SizeOfKey(ReadOnlySpan<byte> key) => StoreSize.Of(key, []);
 
-    private long SizeOf(byte[]? value) => value is null ? 0 : value.LongLength + (StateMemory.EntryBytes / (_byTime is null ? 2 : 1));
+    private static byte[]? FindValue(List<(long StartMs, byte[] Value)> windows, long startMs)
+    {
+        var index = windows.IndexOfWindow(startMs);
+        return index >= 0 ? windows[index].Value : null;
+    }
+
+    private List<(long StartMs, byte[] Value)> AddKey(ReadOnlySpan<byte> key)
+    {
+        Size?.Add(SizeOfKey(key));
+        var windows = new List<(long StartMs, byte[] Value)>(1);
+        _byKey.GetAlternateLookup<ReadOnlySpan<byte>>()[key] = windows;
+        return windows;
+    }
+
+    private long SizeOf(byte[]? value)
+    {
+        if (value is null)
+        {
+            return 0;
+        }
+
+        var overheadBytes = _byTime is null ? StateMemory.EntryBytes / 2 : StateMemory.EntryBytes;
+        return value.LongLength + overheadBytes;
+    }
 
     private byte[] ValueOf(byte[] key, long startMs)
     {

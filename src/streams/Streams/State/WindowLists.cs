@@ -9,7 +9,8 @@ internal static class WindowLists
         public int IndexOfWindow(long startMs)
         {
             var count = windows.CountUntil(startMs);
-            return count > 0 && windows[count - 1].StartMs == startMs ? count - 1 : ~count;
+            var isFound = count > 0 && windows[count - 1].StartMs == startMs;
+            return isFound ? count - 1 : ~count;
         }
 
         /// <param name="value">Null removes the window.</param>
@@ -54,15 +55,25 @@ internal static class WindowLists
         /// <summary>How many begin at that time or before.</summary>
         private int CountUntil(long startMs)
         {
-            // Probe the last window first, because most records belong to it.
-            var first = 0;
-            var end = windows.Count;
-            for (var next = end - 1; first < end; next = first + ((end - first) / 2))
+            // A binary search that probes the last window first, because most records belong to it.
+            var low = 0;
+            var high = windows.Count;
+            var probe = high - 1;
+            while (low < high)
             {
-                (first, end) = windows[next].StartMs <= startMs ? (next + 1, end) : (first, next);
+                if (windows[probe].StartMs <= startMs)
+                {
+                    low = probe + 1;
+                }
+                else
+                {
+                    high = probe;
+                }
+
+                probe = low + ((high - low) / 2);
             }
 
-            return first;
+            return low;
         }
     }
 }
@@ -72,8 +83,18 @@ internal sealed class WindowOrder : IComparer<(long StartMs, byte[]? Key)>
 {
     public static WindowOrder Instance { get; } = new();
 
-    public int Compare((long StartMs, byte[]? Key) x, (long StartMs, byte[]? Key) y) =>
-        x.StartMs != y.StartMs ? x.StartMs.CompareTo(y.StartMs)
-        : x.Key is null || y.Key is null ? (x.Key is null).CompareTo(y.Key is null)
-        : x.Key.AsSpan().SequenceCompareTo(y.Key);
+    public int Compare((long StartMs, byte[]? Key) x, (long StartMs, byte[]? Key) y)
+    {
+        if (x.StartMs != y.StartMs)
+        {
+            return x.StartMs.CompareTo(y.StartMs);
+        }
+
+        if (x.Key is null || y.Key is null)
+        {
+            return (x.Key is null).CompareTo(y.Key is null);
+        }
+
+        return x.Key.AsSpan().SequenceCompareTo(y.Key);
+    }
 }

@@ -2,10 +2,15 @@ using System.Buffers.Binary;
 
 namespace Milena.Streams;
 
-/// <summary>
-/// The windows of one key within a segment of time. On the disk: for each its beginning as a 64-bit number, the length of its value as a
-/// 32-bit one, and the value.
-/// </summary>
+/// <summary>The windows of one key within a segment of time.</summary>
+/// <remarks>
+/// Each window on the disk, big-endian:
+/// <code>
+/// int64  start of the window
+/// int32  length of the value
+/// bytes  value
+/// </code>
+/// </remarks>
 internal sealed class WindowPage : IDiskFormat<WindowPage>
 {
     public const int HeaderBytes = sizeof(long) + sizeof(int);
@@ -87,13 +92,18 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
     public bool Put(long startMs, byte[]? value)
     {
         var count = Windows.Count;
-        if (Windows.IndexOfWindow(startMs) is >= 0 and var index)
+        var index = Windows.IndexOfWindow(startMs);
+        if (index >= 0)
         {
             _bytes -= HeaderBytes + Windows[index].Value.Length;
         }
 
         Windows.PutWindow(startMs, value);
-        _bytes += value is null ? 0 : HeaderBytes + value.Length;
+        if (value is not null)
+        {
+            _bytes += HeaderBytes + value.Length;
+        }
+
         return Windows.Count != count;
     }
 

@@ -57,8 +57,11 @@ internal sealed class WindowStore<TKey, TValue>(
     public IEnumerable<(Windowed<TKey> Key, Stamped<TValue> Value)> FetchAll(long fromMs, long toMs) =>
         Entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), WindowAt(entry.StartMs)), Read(entry.Value)));
 
-    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
-        Entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value is null ? null : Stamp(value, timestampMs));
+    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
+    {
+        var entry = value is null ? null : Stamp(value, timestampMs);
+        RestoreEntry(key, entry);
+    }
 
     public void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) =>
         RestoreWithHeadroom(key, HeadroomBytes.Instance.Read(value), timestampMs);
@@ -70,7 +73,7 @@ internal sealed class WindowStore<TKey, TValue>(
             BinaryPrimitives.WriteInt64BigEndian(value, timestampMs);
         }
 
-        Entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
+        RestoreEntry(key, value);
     }
 
     bool IReadOnlyWindowStore<TKey, TValue>.TryGet(TKey key, DateTimeOffset start, [MaybeNullWhen(false)] out TValue value)
@@ -93,6 +96,13 @@ internal sealed class WindowStore<TKey, TValue>(
         BinaryPrimitives.WriteInt64BigEndian(entry, timestampMs);
         value.CopyTo(entry.AsSpan(TimeBytes));
         return entry;
+    }
+
+    private void RestoreEntry(ReadOnlySpan<byte> changelogKey, byte[]? entry)
+    {
+        var key = changelogKey[..^WindowBytes];
+        var startMs = BinaryPrimitives.ReadInt64BigEndian(changelogKey[^WindowBytes..]);
+        Entries.Put(key, startMs, entry);
     }
 
     private Window WindowAt(long startMs) => new(startMs, Milliseconds.Add(startMs, Milliseconds.Of(size)));

@@ -73,8 +73,13 @@ internal sealed class SinkDefinition<TKey, TValue>(
 {
     public override Node Create(TopicNames names)
     {
-        var known = Topic is null ? null : names.Of(Topic);
-        return new SinkNode<TKey, TValue>(known is null ? topicOf! : _ => known, keys, values, partitioner);
+        if (Topic is null)
+        {
+            return new SinkNode<TKey, TValue>(topicOf!, keys, values, partitioner);
+        }
+
+        var fixedTopic = names.Of(Topic);
+        return new SinkNode<TKey, TValue>(_ => fixedTopic, keys, values, partitioner);
     }
 }
 
@@ -109,10 +114,21 @@ internal sealed class SourceDefinition<TKey, TValue>(
     TimestampExtractor<TKey, TValue>? timestamps) : SourceDefinition(name, topics, pattern)
 {
     /// <summary>Whether another source would give the same records.</summary>
-    public bool IsAs(SourceDefinition<TKey, TValue> other) =>
-        Topics.ToHashSet().SetEquals(other.Topics) && (Pattern?.ToString(), Pattern?.Options) == (other.Pattern?.ToString(), other.Pattern?.Options)
-        && OffsetReset == other.OffsetReset && Equals(Timestamps, other.Timestamps)
-        && (Keys.GetType(), Values.GetType()) == (other.Keys.GetType(), other.Values.GetType());
+    public bool IsAs(SourceDefinition<TKey, TValue> other)
+    {
+        var hasSamePattern = Pattern?.ToString() == other.Pattern?.ToString() && Pattern?.Options == other.Pattern?.Options;
+        if (!hasSamePattern || !Topics.ToHashSet().SetEquals(other.Topics))
+        {
+            return false;
+        }
+
+        if (OffsetReset != other.OffsetReset || !Equals(Timestamps, other.Timestamps))
+        {
+            return false;
+        }
+
+        return Keys.GetType() == other.Keys.GetType() && Values.GetType() == other.Values.GetType();
+    }
 
     public override bool ExtractsTimes => timestamps is not null;
 

@@ -13,7 +13,7 @@ internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, 
     {
         var subtopologies = new List<Subtopology>();
         var seen = new HashSet<NodeDefinition>();
-        var users = topology.Nodes.SelectMany(node => node.Stores.Select(store => (Store: store, Node: node)))
+        var nodesByStore = topology.Nodes.SelectMany(node => node.Stores.Select(store => (Store: store, Node: node)))
             .ToLookup(use => use.Store, use => use.Node);
         foreach (var first in topology.Nodes)
         {
@@ -28,11 +28,15 @@ internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, 
             {
                 nodes.Add(node);
                 // Global stores are read from every subtopology, and connect none.
-                var others = node.Parents.Concat(node.Children)
-                    .Concat(node.Stores.Where(store => !topology.Stores[store].IsGlobal).SelectMany(store => users[store]));
-                foreach (var other in others.Where(seen.Add))
+                var sharingStores = node.Stores
+                    .Where(store => !topology.Stores[store].IsGlobal)
+                    .SelectMany(store => nodesByStore[store]);
+                foreach (var neighbour in node.Parents.Concat(node.Children).Concat(sharingStores))
                 {
-                    waiting.Push(other);
+                    if (seen.Add(neighbour))
+                    {
+                        waiting.Push(neighbour);
+                    }
                 }
             }
 

@@ -11,15 +11,36 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
     /// <param name="external">The topics whose writers are other applications, and are waited for; null for none.</param>
     public static IReadOnlyList<TimedTopic> Of(Topology topology, IEnumerable<string>? external = null)
     {
-        var sinks = topology.Nodes.OfType<SinkDefinition>()
-            .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic)).ToList();
-        var before = Reach(
-            topology.Nodes.Where(node => node.Stores.Any(store => topology.Stores[store].FollowsTime)),
-            node => node is SourceDefinition source ? sinks.Where(sink => source.Topics.Contains(sink.Topic)) : node.Parents);
-        var own = sinks.Where(before.Contains).Select((sink, number) => new TimedTopic(number, sink.Topic!, sink, FeedsOf([sink]))).ToList();
-        var read = before.OfType<SourceDefinition>().SelectMany(source => source.Topics).Intersect(external ?? []).Order(StringComparer.Ordinal);
+        var internalSinks = topology.Nodes.OfType<SinkDefinition>()
+            .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic))
+            .ToList();
+        var timeDrivenSteps = topology.Nodes.Where(node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
+        var upstreamSteps = Reach(timeDrivenSteps, GetPredecessors);
+
         // Stored records have the numbers of internal topics, so these come first.
-        return [.. own, .. read.Select((topic, index) => new TimedTopic(own.Count + index, topic, null, []))];
+        var topics = new List<TimedTopic>();
+        foreach (var sink in internalSinks.Where(upstreamSteps.Contains))
+        {
+            topics.Add(new TimedTopic(topics.Count, sink.Topic!, sink, FeedsOf([sink])));
+        }
+
+        var sourceTopics = upstreamSteps.OfType<SourceDefinition>().SelectMany(source => source.Topics);
+        foreach (var name in sourceTopics.Intersect(external ?? []).Order(StringComparer.Ordinal))
+        {
+            topics.Add(new TimedTopic(topics.Count, name, Sink: null, Feeds: []));
+        }
+
+        return topics;
+
+        IEnumerable<NodeDefinition> GetPredecessors(NodeDefinition node)
+        {
+            if (node is SourceDefinition source)
+            {
+                return internalSinks.Where(sink => source.Topics.Contains(sink.Topic));
+            }
+
+            return node.Parents;
+        }
     }
 
     /// <summary>The sources whose records reach the sinks without passing another topic.</summary>
@@ -28,14 +49,20 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
 
     public bool IsFedBy(TimedTopic other) => Feeds.Any(source => source.Topics.Contains(other.Name));
 
-    private static HashSet<NodeDefinition> Reach(IEnumerable<NodeDefinition> first, Func<NodeDefinition, IEnumerable<NodeDefinition>> next)
+    private static HashSet<NodeDefinition> Reach(IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
     {
         var reached = new HashSet<NodeDefinition>();
-        for (var waiting = new Stack<NodeDefinition>(first); waiting.TryPop(out var node);)
+        var waiting = new Stack<NodeDefinition>(roots);
+        while (waiting.TryPop(out var node))
         {
-            foreach (var other in reached.Add(node) ? next(node) : [])
+            if (!reached.Add(node))
             {
-                waiting.Push(other);
+                continue;
+            }
+
+            foreach (var neighbour in getNeighbours(node))
+            {
+                waiting.Push(neighbour);
             }
         }
 

@@ -22,9 +22,15 @@ public sealed partial class Topology
     ///     path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
         string name, IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
-        TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
-        AddSource(name, topics.Count > 0 ? topics : throw new ArgumentException("A source needs a topic.", nameof(topics)), null, keys,
-            values, timestamps, offsetReset);
+        TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null)
+    {
+        if (topics.Count == 0)
+        {
+            throw new ArgumentException("A source needs a topic.", nameof(topics));
+        }
+
+        return AddSource(name, topics, pattern: null, keys, values, timestamps, offsetReset);
+    }
 
     /// <summary>Adds a source of the records of all topics whose names match, including topics created later.</summary>
     /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)"
@@ -55,10 +61,10 @@ public sealed partial class Topology
         string name, string topic, IReadOnlyList<string> parents, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
         StreamPartitioner<TKey, TValue>? partitioner = null)
     {
-        Add(
-            new SinkDefinition<TKey, TValue>(
-                name, topic, null, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
-            ParentsOf<TKey, TValue>(name, parents));
+        keys ??= SerdeSource.Default.For<TKey>();
+        values ??= SerdeSource.Default.For<TValue>();
+        var sink = new SinkDefinition<TKey, TValue>(name, topic, topicOf: null, keys, values, partitioner);
+        Add(sink, ParentsOf<TKey, TValue>(name, parents));
         return this;
     }
 
@@ -69,10 +75,10 @@ public sealed partial class Topology
         string name, Func<Record<TKey, TValue>, string> topicOf, IReadOnlyList<string> parents, ISerde<TKey>? keys = null,
         ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null)
     {
-        Add(
-            new SinkDefinition<TKey, TValue>(
-                name, null, topicOf, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
-            ParentsOf<TKey, TValue>(name, parents));
+        keys ??= SerdeSource.Default.For<TKey>();
+        values ??= SerdeSource.Default.For<TValue>();
+        var sink = new SinkDefinition<TKey, TValue>(name, topic: null, topicOf, keys, values, partitioner);
+        Add(sink, ParentsOf<TKey, TValue>(name, parents));
         return this;
     }
 
@@ -101,11 +107,9 @@ public sealed partial class Topology
         string name, IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values,
         TimestampExtractor<TKey, TValue>? timestamps, OffsetReset? offsetReset)
     {
-        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys ?? SerdeSource.Default.For<TKey>(),
-            values ?? SerdeSource.Default.For<TValue>(), timestamps)
-        {
-            OffsetReset = offsetReset
-        });
+        keys ??= SerdeSource.Default.For<TKey>();
+        values ??= SerdeSource.Default.For<TValue>();
+        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys, values, timestamps) { OffsetReset = offsetReset });
         _outputTypes[name] = (typeof(TKey), typeof(TValue));
         return this;
     }

@@ -26,21 +26,26 @@ public sealed partial class Topology
     public override string ToString() => Describe();
 
     /// <summary>Adds a source for a stream, or finds the one that gives the same records already.</summary>
-    internal NodeDefinition AddShared<TKey, TValue>(SourceDefinition<TKey, TValue> source) =>
-        _nodes.Values.OfType<SourceDefinition<TKey, TValue>>().FirstOrDefault(other => other.IsShared && other.IsAs(source)) ?? Add(source);
+    internal NodeDefinition AddShared<TKey, TValue>(SourceDefinition<TKey, TValue> source)
+    {
+        foreach (var existing in _nodes.Values.OfType<SourceDefinition<TKey, TValue>>())
+        {
+            if (existing.IsShared && existing.IsAs(source))
+            {
+                return existing;
+            }
+        }
+
+        return Add(source);
+    }
 
     /// <exception cref="StreamsException">The name is taken, or another source reads the same topic.</exception>
     internal T Add<T>(T node, params IEnumerable<NodeDefinition> parents)
         where T : NodeDefinition
     {
-        if (node is SourceDefinition { IsGlobal: false } source
-            && _nodes.Values.OfType<SourceDefinition>()
-                .FirstOrDefault(other => !other.IsGlobal && other.Topics.Intersect(source.Topics).Any()) is { } before)
+        if (node is SourceDefinition { IsGlobal: false } source)
         {
-            throw new StreamsException(
-                $"The topic {before.Topics.Intersect(source.Topics).First()} is read twice, by {before.Name} and {node.Name}, "
-                    + "and not in the same way. "
-                + "Read it once, and use the result for both: ToTable makes a table of a stream, and ToStream a stream of a table.");
+            ThrowIfTopicAlreadyRead(source);
         }
 
         if (!_nodes.TryAdd(node.Name, node))
@@ -96,4 +101,19 @@ public sealed partial class Topology
     }
 
     internal TopicNames NamesFor(string applicationId) => new(applicationId, _internalTopics.Keys.ToHashSet());
+
+    private void ThrowIfTopicAlreadyRead(SourceDefinition source)
+    {
+        foreach (var existing in _nodes.Values.OfType<SourceDefinition>().Where(other => !other.IsGlobal))
+        {
+            var commonTopics = existing.Topics.Intersect(source.Topics).ToList();
+            if (commonTopics.Count > 0)
+            {
+                throw new StreamsException(
+                    $"The topic {commonTopics[0]} is read twice, by {existing.Name} and {source.Name}, "
+                        + "and not in the same way. "
+                        + "Read it once, and use the result for both: ToTable makes a table of a stream, and ToStream a stream of a table.");
+            }
+        }
+    }
 }

@@ -9,22 +9,24 @@ internal static class TopologyDescription
     public static string Of(Topology topology)
     {
         var text = new StringBuilder("Topologies:\n ");
-        foreach (var part in Subtopology.Of(topology))
+        foreach (var subtopology in Subtopology.Of(topology))
         {
             // The layout is that of Kafka Streams' Topology.describe(), which tools that draw topologies read.
-            text.Append(part.IsGlobal ? $"  Sub-topology: {part.Id} for global store (will not generate tasks)\n" : $"  Sub-topology: {part.Id}\n");
-            var sizes = part.Nodes.ToDictionary(node => node, _ => 0);
-            foreach (var node in part.Nodes)
+            var globalNote = subtopology.IsGlobal ? " for global store (will not generate tasks)" : "";
+            var heading = $"  Sub-topology: {subtopology.Id}{globalNote}\n";
+            text.Append(heading);
+            var sizes = subtopology.Nodes.ToDictionary(node => node, _ => 0);
+            foreach (var node in subtopology.Nodes)
             {
                 Count(node, sizes);
             }
 
-            foreach (var node in part.Nodes.OrderByDescending(node => sizes[node]).ThenBy(node => node.Name, StringComparer.Ordinal))
+            foreach (var node in subtopology.Nodes.OrderByDescending(node => sizes[node]).ThenBy(node => node.Name, StringComparer.Ordinal))
             {
                 Write(text, node);
             }
 
-            if (!part.IsGlobal)
+            if (!subtopology.IsGlobal)
             {
                 text.Append('\n');
             }
@@ -42,14 +44,15 @@ internal static class TopologyDescription
 
     private static void Write(StringBuilder text, NodeDefinition node)
     {
-        text.Append("    ").Append(node switch
+        var heading = node switch
         {
             SourceDefinition { Pattern: { } pattern } => $"Source: {node.Name} (topics: {pattern})",
             SourceDefinition source => $"Source: {node.Name} (topics: [{string.Join(", ", source.Topics)}])",
             SinkDefinition { Topic: null } => $"Sink: {node.Name} (extractor class: a function)",
             SinkDefinition sink => $"Sink: {node.Name} (topic: {sink.Topic})",
             _ => $"Processor: {node.Name} (stores: [{string.Join(", ", InOrderOfHashes(node.Stores))}])",
-        }).Append('\n');
+        };
+        text.Append("    ").Append(heading).Append('\n');
         if (node is not SinkDefinition)
         {
             text.Append("      --> ").Append(NamesOf(node.Children.OrderBy(child => child.Name, StringComparer.Ordinal))).Append('\n');
@@ -64,11 +67,13 @@ internal static class TopologyDescription
     /// <summary>Sorts stores in the iteration order of a Java set of strings: by the low bits of their hashes.</summary>
     private static IEnumerable<string> InOrderOfHashes(IReadOnlyCollection<string> names)
     {
-        var places = BitOperations.RoundUpToPowerOf2((uint)Math.Max(16, (int)(names.Count / 0.75f) + 1));
+        const int MinBuckets = 16;
+        const float LoadFactor = 0.75f;
+        var bucketCount = BitOperations.RoundUpToPowerOf2((uint)Math.Max(MinBuckets, (int)(names.Count / LoadFactor) + 1));
         return names.OrderBy(name =>
         {
             var hash = name.Aggregate(0u, static (sum, character) => (31 * sum) + character);
-            return (hash ^ (hash >> 16)) & (places - 1);
+            return (hash ^ (hash >> 16)) & (bucketCount - 1);
         });
     }
 

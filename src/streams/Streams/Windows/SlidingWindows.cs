@@ -22,8 +22,14 @@ public sealed record SlidingWindows : Windows
     internal override TimeSpan Length => TimeDifference;
 
     /// <summary>Twice the time difference, because a late record's windows are built from windows that start up to that long before it.</summary>
-    internal override TimeSpan MinRetention =>
-        Milliseconds.Sum(TimeDifference, Milliseconds.Of(TimeDifference) > 0 ? TimeDifference : TimeSpan.FromMilliseconds(1), Grace);
+    internal override TimeSpan MinRetention
+    {
+        get
+        {
+            var lookBack = Milliseconds.Of(TimeDifference) > 0 ? TimeDifference : TimeSpan.FromMilliseconds(1);
+            return Milliseconds.Sum(TimeDifference, lookBack, Grace);
+        }
+    }
 
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation) =>
         new SlidingAggregate<TKey, TValue, TResult>(aggregation, Milliseconds.Of(TimeDifference), Milliseconds.Of(Grace));

@@ -35,8 +35,9 @@ public sealed record TimeWindows : Windows
     {
         var size = Milliseconds.Of(Size);
         var advance = Milliseconds.Of(Advance);
+        return new WindowAggregate<TKey, TValue, TResult>(aggregation, size, Milliseconds.Of(Grace), advance, GetFirstStartMs);
+
         // No window begins before 1970.
-        return new WindowAggregate<TKey, TValue, TResult>(
-            aggregation, size, Milliseconds.Of(Grace), advance, time => Math.Max(0, time - size + advance) / advance * advance);
+        long GetFirstStartMs(long timeMs) => Math.Max(0, timeMs - size + advance) / advance * advance;
     }
 }

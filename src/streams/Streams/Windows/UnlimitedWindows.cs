@@ -24,6 +24,9 @@ public sealed record UnlimitedWindows : Windows
     {
         var start = Start.ToUnixTimeMilliseconds();
         return new WindowAggregate<TKey, TValue, TResult>(
-            aggregation, long.MaxValue, 0, long.MaxValue - start, time => time < start ? long.MaxValue : start);
+            aggregation, sizeMs: long.MaxValue, graceMs: 0, advanceMs: long.MaxValue - start, GetFirstStartMs);
+
+        // A record before the start lies in no window.
+        long GetFirstStartMs(long timeMs) => timeMs < start ? long.MaxValue : start;
     }
 }

@@ -6,22 +6,34 @@ internal static class WindowClose
     /// <returns>How long after their end the windows close; null if a path to the step has no windows.</returns>
     public static TimeSpan? After(Topology topology, NodeDefinition node) => After(topology, node, []);
 
-    private static TimeSpan? After(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> known)
+    private static TimeSpan? After(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> cache)
     {
-        if (!known.TryGetValue(node, out var time))
+        if (cache.TryGetValue(node, out var cached))
         {
-            var own = node.Stores.Select(store => topology.Stores[store].ClosesAfter).Where(after => after is not null).ToList();
-            var parents = own.Count > 0 ? [] : ParentsOf(topology, node).Select(parent => After(topology, parent, known)).ToList();
-            known[node] = time = own.Count > 0 ? own.Max() : parents.Contains(null) ? null : parents.DefaultIfEmpty().Max();
+            return cached;
         }
 
-        return time;
+        // Max skips the stores without windows, and returns null if no store has any.
+        var delay = node.Stores.Max(store => topology.Stores[store].ClosesAfter);
+        if (delay is null)
+        {
+            var parentDelays = ParentsOf(topology, node).Select(parent => After(topology, parent, cache)).ToList();
+            delay = parentDelays.Contains(null) ? null : parentDelays.Max();
+        }
+
+        cache[node] = delay;
+        return delay;
     }
 
     /// <summary>The parents of a step. For the source of an internal topic, these are the sinks that write to that topic.</summary>
-    private static IEnumerable<NodeDefinition> ParentsOf(Topology topology, NodeDefinition node) =>
-        node is SourceDefinition source
-            ? topology.Nodes.OfType<SinkDefinition>()
-                .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic) && source.Topics.Contains(topic))
-            : node.Parents;
+    private static IEnumerable<NodeDefinition> ParentsOf(Topology topology, NodeDefinition node)
+    {
+        if (node is not SourceDefinition source)
+        {
+            return node.Parents;
+        }
+
+        return topology.Nodes.OfType<SinkDefinition>()
+            .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic) && source.Topics.Contains(topic));
+    }
 }

@@ -33,8 +33,15 @@ public readonly record struct Window
     public override string ToString() => $"[{Start:O}, {End:O})";
 
     /// <summary>Windows may reach beyond the last time that .NET knows.</summary>
-    private static DateTimeOffset TimeOf(long timeMs) =>
-        timeMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? DateTimeOffset.MaxValue : DateTimeOffset.FromUnixTimeMilliseconds(timeMs);
+    private static DateTimeOffset TimeOf(long timeMs)
+    {
+        if (timeMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+        {
+            return DateTimeOffset.MaxValue;
+        }
+
+        return DateTimeOffset.FromUnixTimeMilliseconds(timeMs);
+    }
 }
 
 /// <summary>A key within a window.</summary>
@@ -111,7 +118,8 @@ public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys) : ISerde<Windo
         }
 
         var window = bytes[^WindowBytes..];
-        return new Windowed<TKey>(_keys.Read(bytes[..^WindowBytes]),
-            new Window(BinaryPrimitives.ReadInt64BigEndian(window[sizeof(long)..]), BinaryPrimitives.ReadInt64BigEndian(window)));
+        var endMs = BinaryPrimitives.ReadInt64BigEndian(window);
+        var startMs = BinaryPrimitives.ReadInt64BigEndian(window[sizeof(long)..]);
+        return new Windowed<TKey>(_keys.Read(bytes[..^WindowBytes]), new Window(startMs, endMs));
     }
 }
