@@ -23,9 +23,18 @@ public static class GroupCoordination
             return "The node hears no leader of the metadata quorum.";
         }
 
-        return broker.Metadata.Current.FindTopic(TopicNames.ConsumerOffsets) is { Partitions: var partitions }
-            && partitions[GroupCoordinator.PartitionFor(group, partitions.Length)].Leader == PartitionRegistration.NoLeader
-                ? $"Its group has no coordinator, because a partition of {TopicNames.ConsumerOffsets} has no leader."
-                : null;
+        if (broker.Metadata.Current.FindTopic(TopicNames.ConsumerOffsets) is not { } offsetsTopic)
+        {
+            return null;
+        }
+
+        var partitions = offsetsTopic.Partitions;
+        var groupPartition = partitions[GroupCoordinator.PartitionFor(group, partitions.Length)];
+        if (groupPartition.Leader == PartitionRegistration.NoLeader)
+        {
+            return $"Its group has no coordinator, because a partition of {TopicNames.ConsumerOffsets} has no leader.";
+        }
+
+        return null;
     }
 }

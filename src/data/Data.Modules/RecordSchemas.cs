@@ -25,13 +25,16 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
             if (subject is null || !registry.Has(subject, frame!))
             {
                 mayPassLater = true;
-                return $"The {part} names schema {NameOf(frame!)}, "
-                    + $"which is not registered{(subject is null ? "" : $" under the subject {subject}")}.";
+                var underSubject = subject is null ? "" : $" under the subject {subject}";
+                return $"The {part} names schema {NameOf(frame!)}, which is not registered{underSubject}.";
             }
 
-            return !demand.ChecksData || IsData(registry.Peek(frame!)!.Schema, header, data, isInHeader)
-                ? null
-                : $"The {part} is no data of schema {NameOf(frame!)}, which it names.";
+            if (demand.ChecksData && !IsData(registry.Peek(frame!)!.Schema, header, data, isInHeader))
+            {
+                return $"The {part} is no data of schema {NameOf(frame!)}, which it names.";
+            }
+
+            return null;
         }
         catch (RegistryException e)
         {
@@ -58,16 +61,24 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
     }
 
     /// <summary>Null where it depends on the schema's name, and the schema is not known.</summary>
-    private static string? SubjectOf(SchemaRequirement demand, LocalRegistry registry, SchemaFrame frame) => demand.Strategy switch
+    private static string? SubjectOf(SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
     {
-        SubjectStrategy.TopicNameStrategy => demand.OfKeys ? $"{demand.Topic}-key" : $"{demand.Topic}-value",
+        SubjectStrategy.TopicNameStrategy => requirement.OfKeys ? $"{requirement.Topic}-key" : $"{requirement.Topic}-value",
         SubjectStrategy.RecordNameStrategy => registry.Peek(frame)?.Schema.Name,
-        _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{demand.Topic}-{name}" : null,
+        _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{requirement.Topic}-{name}" : null,
     };
 
-    private static bool IsData(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader) =>
-        SchemaFrame.TryRead(isInHeader ? header : data, schema.Format, out var frame, out var length)
-            && schema.IsData(isInHeader ? data : data[length..], frame!.MessageIndexes);
+    private static bool IsData(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader)
+    {
+        var framedBytes = isInHeader ? header : data;
+        if (!SchemaFrame.TryRead(framedBytes, schema.Format, out var frame, out var frameLength))
+        {
+            return false;
+        }
+
+        var payload = isInHeader ? data : data[frameLength..];
+        return schema.IsData(payload, frame!.MessageIndexes);
+    }
 
     private static string NameOf(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
 }

@@ -11,7 +11,7 @@ internal sealed class RegistryService(NodeContext node, SchemasService schemas) 
 
     public override IEnumerable<string> Routes => Server?.Routes ?? [];
 
-    /// <summary>The metrics count its schemas, and a first request need not wait until it is read.</summary>
+    /// <summary>The topic is read early, so that metrics count its schemas and the first request need not wait.</summary>
     public override string? WorkTopic => RegistryOptions.DefaultTopic;
 
     /// <summary>Null until it is loaded, and where it is switched off.</summary>
@@ -21,5 +21,11 @@ internal sealed class RegistryService(NodeContext node, SchemasService schemas) 
     protected override async Task StartServerAsync(IPEndPoint listen) =>
         Server = await RegistryServer.StartAsync(listen, schemas.Open(), Node.Logs, Node.Http.Security);
 
-    protected override async Task StopServerAsync() => await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
+    protected override async Task StopServerAsync()
+    {
+        if (Server is not null)
+        {
+            await Server.DisposeAsync();
+        }
+    }
 }

@@ -30,7 +30,14 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
 
     protected override async Task StopServerAsync()
     {
-        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_server is not null)
+        {
+            await _server.DisposeAsync();
+        }
+
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
     }
 }

@@ -24,21 +24,31 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
     internal static IEnumerable<(string Alias, string Key)> Aliases => All.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
 
     /// <summary>A warning if a rate is set and not enabled; otherwise none.</summary>
-    internal static IEnumerable<string> Unused(Dictionary<string, string> own) =>
-        own.ContainsKey(RateKey) && !own.ContainsKey(RateEnableKey) ? [$"{RateKey} has no effect without {RateEnableKey}=true."] : [];
+    internal static IEnumerable<string> Unused(Dictionary<string, string> own)
+    {
+        if (own.ContainsKey(RateKey) && !own.ContainsKey(RateEnableKey))
+        {
+            return [$"{RateKey} has no effect without {RateEnableKey}=true."];
+        }
+
+        return [];
+    }
 
     /// <exception cref="StartupException">A value is invalid.</exception>
     internal static RestSettings Read(Dictionary<string, string> own)
     {
         var rate = (int)own.Number(RateKey, DefaultRate, 1, int.MaxValue);
+        int? requestsPerSecond = own.Flag(RateEnableKey, false) ? rate : null;
+        var urlText = own.GetValueOrDefault(AdvertisedKey);
+        var advertisedUrl = string.IsNullOrEmpty(urlText) ? null : UrlOf(urlText);
         return new RestSettings(
-            own.Flag(RateEnableKey, false) ? rate : null,
-            own.GetValueOrDefault(AdvertisedKey) is { Length: > 0 } url ? UrlOf(url) : null,
-            Time(InstanceTimeoutKey, RestOptions.DefaultInstanceTimeoutMs),
-            Time(ReadTimeoutKey, RestOptions.DefaultReadTimeoutMs),
+            requestsPerSecond,
+            advertisedUrl,
+            ReadDuration(InstanceTimeoutKey, RestOptions.DefaultInstanceTimeoutMs),
+            ReadDuration(ReadTimeoutKey, RestOptions.DefaultReadTimeoutMs),
             own.Number(ReadBytesKey, RestOptions.DefaultMaxReadBytes, 1, 1 << 30));
 
-        TimeSpan Time(string key, int defaultMs) => TimeSpan.FromMilliseconds(own.Number(key, defaultMs, 1, int.MaxValue));
+        TimeSpan ReadDuration(string key, int defaultMs) => TimeSpan.FromMilliseconds(own.Number(key, defaultMs, 1, int.MaxValue));
     }
 
     internal RestOptions ToOptions() => new()
@@ -52,7 +62,8 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
 
     private static Uri UrlOf(string text)
     {
-        if (text.Contains(',', StringComparison.Ordinal) || !Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        var isList = text.Contains(',', StringComparison.Ordinal);
+        if (isList || !Uri.TryCreate(text, UriKind.Absolute, out var url) || !IsHttpBaseUrl(url))
         {
             throw new StartupException(
                 $"{AdvertisedKey} must be one URL with http or https and without a user, such as http://node-1.example:8082.");
@@ -60,4 +71,7 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
 
         return url;
     }
+
+    private static bool IsHttpBaseUrl(Uri url) =>
+        url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" };
 }

@@ -9,7 +9,8 @@ public sealed class SchedulerModule : NodeModule
     {
         if (node.Broker is { } broker)
         {
-            node.Add(new SchedulerMetrics(node.Add(new SchedulerService(node, broker))));
+            var scheduler = node.Add(new SchedulerService(node, broker));
+            node.Add(new SchedulerMetrics(scheduler));
         }
     }
 }

@@ -66,7 +66,9 @@ public sealed partial class SchedulerService : INodeService
         Task running;
         lock (_gate)
         {
-            running = _running ??= Task.CompletedTask;
+            // A task in this field also prevents a later start.
+            _running ??= Task.CompletedTask;
+            running = _running;
         }
 
         await _stopping.CancelAsync();
@@ -92,34 +94,65 @@ public sealed partial class SchedulerService : INodeService
 
     private async Task RunAsync()
     {
-        var schedulers = _schedulers ??= new();
+        var schedulers = _schedulers;
+        if (schedulers is null)
+        {
+            schedulers = new();
+            _schedulers = schedulers;
+        }
+
         while (true)
         {
-            var changed = _broker.Metadata.NextChange();
-            var led = FindLed(_broker.Metadata.Current);
-            await EndAllExceptAsync(led);
-            foreach (var leadership in led.Where(leadership => !schedulers.ContainsKey(leadership)))
+            var metadataChanged = _broker.Metadata.NextChange();
+            var leaderships = FindLed(_broker.Metadata.Current);
+            await EndAllExceptAsync(leaderships);
+            foreach (var leadership in leaderships.Where(leadership => !schedulers.ContainsKey(leadership)))
             {
                 schedulers[leadership] = Start(leadership.Partition);
             }
 
-            await changed.WaitAsync(_stopping.Token);
+            await metadataChanged.WaitAsync(_stopping.Token);
         }
     }
 
     /// <summary>The read-only copy of a mirror gets no scheduler: its source delivers, until the cutover.</summary>
-    private HashSet<Leadership> FindLed(MetadataImage image) =>
-    [
-        .. from binding in _topics.TargetsIn(image)
-           let topic = image.FindTopic(binding.Key)
-           where topic is not null && image.Mirrors.Find(topic.Id) is not { IsReadOnly: true }
-           from partition in topic.Partitions.Index()
-           where partition.Item.Leader == _broker.NodeId
-           select new Leadership(new(new TopicPartition(topic.Name, partition.Index), topic.Id, binding.Value), partition.Item.LeaderEpoch),
-    ];
+    private HashSet<Leadership> FindLed(MetadataImage image)
+    {
+        var leaderships = new HashSet<Leadership>();
+        foreach (var (scheduleTopic, target) in _topics.TargetsIn(image))
+        {
+            var topic = image.FindTopic(scheduleTopic);
+            if (topic is null || image.Mirrors.Find(topic.Id) is { IsReadOnly: true })
+            {
+                continue;
+            }
 
-    private Task EndAllExceptAsync(HashSet<Leadership> kept) => Task.WhenAll(_schedulers!.Keys.Except(kept).Select(
-        leadership => _schedulers.TryRemove(leadership, out var scheduler) ? scheduler.DisposeAsync().AsTask() : Task.CompletedTask));
+            foreach (var (index, registration) in topic.Partitions.Index())
+            {
+                if (registration.Leader == _broker.NodeId)
+                {
+                    var partition = new SchedulePartition(new TopicPartition(topic.Name, index), topic.Id, target);
+                    leaderships.Add(new Leadership(partition, registration.LeaderEpoch));
+                }
+            }
+        }
+
+        return leaderships;
+    }
+
+    private Task EndAllExceptAsync(HashSet<Leadership> current)
+    {
+        var disposals = new List<Task>();
+        foreach (var leadership in _schedulers!.Keys.Except(current))
+        {
+            if (_schedulers.TryRemove(leadership, out var scheduler))
+            {
+                disposals.Add(scheduler.DisposeAsync().AsTask());
+            }
+        }
+
+        return Task.WhenAll(disposals);
+    }
 
     private PartitionScheduler Start(SchedulePartition partition) =>
         new(partition, Connect, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _folder, () => FindObstacle(partition));
@@ -133,9 +166,12 @@ public sealed partial class SchedulerService : INodeService
     private string? FindObstacle(SchedulePartition partition)
     {
         var image = _broker.Metadata.Current;
-        return ScheduleTopics.IsPaused(image, partition.Source.Topic)
-            ? $"Delivery is paused by {Schedules.PausedSetting}."
-            : ScheduleTopics.FindTargetProblem(image, partition.Target);
+        if (ScheduleTopics.IsPaused(image, partition.Source.Topic))
+        {
+            return $"Delivery is paused by {Schedules.PausedSetting}.";
+        }
+
+        return ScheduleTopics.FindTargetProblem(image, partition.Target);
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The schedulers cannot follow the metadata. The next attempt begins in {Pause}")]

@@ -11,7 +11,7 @@ using Milena.Schemas.Serdes;
 namespace Milena.Data.Modules;
 
 /// <summary>The registries that mirrors copy schemas from. They are disposed after the registry that asks them.</summary>
-/// <remarks>The node's part is a <see cref="Lazy{T}"/>, because an implementation loads the registry's assembly.</remarks>
+/// <remarks>A node registers it as a <see cref="Lazy{T}"/>, because an implementation loads the registry's assembly.</remarks>
 public interface IRegistryMirrors : IDisposable
 {
     IReadOnlyList<RegistryMirror> All();
@@ -82,8 +82,12 @@ public sealed class SchemasService(NodeContext node) : INodeService
                     SearchesContexts = node.Configuration.SettingsOf<SchemasSettings>().SearchesContexts,
                     IdentitySlot = () => node.IdentitySlot,
                 };
-                var mirrors = node.Find<Lazy<IRegistryMirrors>>()?.Value;
-                var registry = new LocalRegistry(mirrors is null ? options : options with { Mirrors = mirrors.All }, node.Logs);
+                if (node.Find<Lazy<IRegistryMirrors>>()?.Value is { } mirrors)
+                {
+                    options = options with { Mirrors = mirrors.All };
+                }
+
+                var registry = new LocalRegistry(options, node.Logs);
                 _client = node.CreateClient("schema-registry");
                 registry.Open(_client);
                 _registry = registry;
@@ -107,9 +111,17 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <summary>A method of its own, so that the stop of an idle node loads no assembly.</summary>
     private async Task CloseAsync()
     {
-        await (_registry?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_registry is { } registry)
+        {
+            await registry.DisposeAsync();
+        }
+
         node.Find<Lazy<IRegistryMirrors>>()?.Value.Dispose();
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
+
         _remote?.Dispose();
         _remoteCached?.Dispose();
         _remoteRevalidated?.Dispose();
@@ -120,7 +132,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
     {
         _isUsed = true;
         _remoteHandler = remote.CreateHandler();
-        // SQL takes a stream's columns from the latest version for good, so that is asked for each time.
+        // SQL fixes a stream's columns permanently from the latest version, so this client never caches that version.
         _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
         _remoteCached = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
         _remoteRevalidated = new SchemaRegistryClient(

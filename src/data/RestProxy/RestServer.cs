@@ -38,10 +38,9 @@ public sealed class RestServer : IAsyncDisposable
         var upstream = new Upstream(options);
         var instances = new ConsumerInstances(upstream, logs.CreateLogger("Milena.RestProxy"));
         var api = new HttpApi("REST proxy", ["application/json"], routes => Map(routes, upstream, instances)) { HasHttp2 = true };
-        return new RestServer(
-            upstream,
-            instances,
-            await HttpHost.StartAsync(listen, api, logs, new HttpLimits { RequestsPerSecond = options.RequestsPerSecond }, security));
+        var limits = new HttpLimits { RequestsPerSecond = options.RequestsPerSecond };
+        var host = await HttpHost.StartAsync(listen, api, logs, limits, security);
+        return new RestServer(upstream, instances, host);
     }
 
     /// <summary>Serves this cluster from now on. Called once.</summary>

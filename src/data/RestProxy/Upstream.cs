@@ -20,16 +20,18 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     public SendRounds NextRound { get; } = new();
 
     /// <param name="connect">Creates the client and registry view for an authenticated user; null if users do not log in.</param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect) =>
-        _opened.SetResult((
-            new Way(client, schemas, ownsClient: false),
-            connect is null ? null : new PerRequester<Way>(
-                user =>
-                {
-                    var way = connect(user);
-                    return new Way(way.Client, way.Schemas, ownsClient: true);
-                },
-                Options.Time)));
+    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect)
+    {
+        var own = new Way(client, schemas, ownsClient: false);
+        var users = connect is null ? null : new PerRequester<Way>(ConnectAsUser, Options.Time);
+        _opened.SetResult((own, users));
+
+        Way ConnectAsUser(Requester user)
+        {
+            var (userClient, userSchemas) = connect(user);
+            return new Way(userClient, userSchemas, ownsClient: true);
+        }
+    }
 
     public async ValueTask<MilenaClient> ClientAsync(HttpContext context) => (await WayAsync(context)).Client;
 
@@ -47,8 +49,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <summary>The results of <see cref="ProducerAsync"/> and <see cref="CodecsAsync"/>, once the proxy has served a request.</summary>
     public (Producer Producer, RecordCodecs Codecs) WritersOf(HttpContext context)
     {
-        var way = WayOf(context);
-        return (way.Producer, way.Codecs);
+        var clients = WayOf(context);
+        return (clients.Producer, clients.Codecs);
     }
 
     /// <summary>Gets a client for work that outlives the request.</summary>
@@ -68,11 +70,18 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <summary>Disposes what this proxy has created. The client passed to <see cref="Open"/> belongs to the caller.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_opened.Task is { IsCompletedSuccessfully: true, Result: var (own, users) })
+        if (!_opened.Task.IsCompletedSuccessfully)
         {
-            await (users?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await own.DisposeAsync();
+            return;
         }
+
+        var (own, users) = await _opened.Task;
+        if (users is not null)
+        {
+            await users.DisposeAsync();
+        }
+
+        await own.DisposeAsync();
     }
 
     private async ValueTask<Way> WayAsync(HttpContext context)
@@ -83,9 +92,12 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 
     private Way WayOf(HttpContext context)
     {
-        var (own, users) = _opened.Task is { IsCompletedSuccessfully: true } opened
-            ? opened.Result
-            : throw new InvalidOperationException("The proxy is not open.");
+        if (!_opened.Task.IsCompletedSuccessfully)
+        {
+            throw new InvalidOperationException("The proxy is not open.");
+        }
+
+        var (own, users) = _opened.Task.Result;
         if (users is null || context.Caller() is not { } caller)
         {
             return own;
@@ -93,7 +105,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 
         if (context.Features.Get<PerRequester<Way>.Share>() is not { } share)
         {
-            context.Features.Set(share = users.Rent(caller.Requester));
+            share = users.Rent(caller.Requester);
+            context.Features.Set(share);
             context.Response.RegisterForDispose(share);
         }
 
@@ -112,6 +125,7 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         }
     }
 
+    /// <summary>The clients that act with one identity: the proxy's own, or a user's.</summary>
     private sealed class Way(MilenaClient client, ISchemaRegistry schemas, bool ownsClient) : IAsyncDisposable
     {
         private readonly Lazy<Producer> _producer = SharedProducer(client, new ProducerOptions { Linger = TimeSpan.Zero });

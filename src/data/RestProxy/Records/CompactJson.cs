@@ -24,69 +24,77 @@ internal static class CompactJson
         }
 
         // The output cannot be longer than the input, because no escape is shorter than its character.
-        var to = destination.GetSpan(json.Length);
+        var output = destination.GetSpan(json.Length);
         var length = 0;
-        for (var at = 0; at < json.Length;)
+        for (var position = 0; position < json.Length;)
         {
-            var next = json[at];
+            var next = json[position];
             if (next == '"')
             {
-                WriteText(json, ref at, to, ref length);
+                WriteText(json, ref position, output, ref length);
                 continue;
             }
 
             if (next > ' ')
             {
-                to[length++] = next;
+                output[length++] = next;
             }
 
-            at++;
+            position++;
         }
 
         destination.Advance(length);
     }
 
-    private static void WriteText(ReadOnlySpan<byte> json, ref int at, Span<byte> to, ref int length)
+    private static void WriteText(ReadOnlySpan<byte> json, ref int position, Span<byte> output, ref int length)
     {
-        to[length++] = json[at++];
+        output[length++] = json[position++];
         while (true)
         {
-            var plain = json[at..].IndexOfAny(EndOfText);
-            json.Slice(at, plain).CopyTo(to[length..]);
-            at += plain;
-            length += plain;
-            if (json[at] == '"')
+            var unescapedLength = json[position..].IndexOfAny(EndOfText);
+            json.Slice(position, unescapedLength).CopyTo(output[length..]);
+            position += unescapedLength;
+            length += unescapedLength;
+            if (json[position] == '"')
             {
-                to[length++] = json[at++];
+                output[length++] = json[position++];
                 return;
             }
 
-            WriteEscape(json, ref at, to, ref length);
+            WriteEscape(json, ref position, output, ref length);
         }
     }
 
-    private static void WriteEscape(ReadOnlySpan<byte> json, ref int at, Span<byte> to, ref int length)
+    private static void WriteEscape(ReadOnlySpan<byte> json, ref int position, Span<byte> output, ref int length)
     {
-        if (json[at + 1] == '/')
+        if (json[position + 1] == '/')
         {
-            to[length++] = (byte)'/';
-            at += 2;
+            output[length++] = (byte)'/';
+            position += 2;
         }
-        else if (json[at + 1] == 'u' && TryReadCharacter(json[at..], out var character, out var read))
+        else if (json[position + 1] == 'u' && TryReadCharacter(json[position..], out var character, out var read))
         {
-            at += read;
-            length += character.Value is < ' ' or '"' or '\\' ? WriteShort(character.Value, to[length..]) : character.EncodeToUtf8(to[length..]);
+            position += read;
+            var needsEscape = character.Value is < ' ' or '"' or '\\';
+            if (needsEscape)
+            {
+                length += WriteShort(character.Value, output[length..]);
+            }
+            else
+            {
+                length += character.EncodeToUtf8(output[length..]);
+            }
         }
         else
         {
             // Keep all other escapes. That includes an unpaired surrogate, which UTF-8 cannot encode.
-            json.Slice(at, 2).CopyTo(to[length..]);
-            at += 2;
+            json.Slice(position, 2).CopyTo(output[length..]);
+            position += 2;
             length += 2;
         }
     }
 
-    private static int WriteShort(int character, Span<byte> to)
+    private static int WriteShort(int character, Span<byte> output)
     {
         var letter = character switch
         {
@@ -98,34 +106,33 @@ internal static class CompactJson
             '"' or '\\' => (char)character,
             _ => '\0',
         };
-        to[0] = (byte)'\\';
+        output[0] = (byte)'\\';
         if (letter != '\0')
         {
-            to[1] = (byte)letter;
+            output[1] = (byte)letter;
             return 2;
         }
 
-        "u00"u8.CopyTo(to[1..]);
-        to[4] = (byte)"01"[character >> 4];
-        to[5] = (byte)"0123456789ABCDEF"[character & 0xF];
+        "u00"u8.CopyTo(output[1..]);
+        output[4] = (byte)"01"[character >> 4];
+        output[5] = (byte)"0123456789ABCDEF"[character & 0xF];
         return 6;
     }
 
     private static bool TryReadCharacter(ReadOnlySpan<byte> json, out Rune character, out int read)
     {
-        const int escape = 6;
+        const int escapeLength = 6;
         var first = Unit(json);
         if (Rune.TryCreate(first, out character))
         {
-            read = escape;
+            read = escapeLength;
             return true;
         }
 
-        read = 2 * escape;
-        return json.Length > 2 * escape
-            && json[escape] == '\\'
-            && json[escape + 1] == 'u'
-            && Rune.TryCreate(first, Unit(json[escape..]), out character);
+        // A surrogate is a character only together with a second escape.
+        read = 2 * escapeLength;
+        var hasSecondEscape = json.Length > read && json[escapeLength] == '\\' && json[escapeLength + 1] == 'u';
+        return hasSecondEscape && Rune.TryCreate(first, Unit(json[escapeLength..]), out character);
     }
 
     private static char Unit(ReadOnlySpan<byte> escape) =>

@@ -10,9 +10,11 @@ internal static class DataErrors
 
     private const int LastStatus = 999;
 
-    public static RejectedException SchemaMissing(KeyOrValue part) => part == KeyOrValue.Key
-        ? new(42201, "The records have keys, so the request needs key_schema or key_schema_id.")
-        : new(42202, "The records have values, so the request needs value_schema or value_schema_id.");
+    public static RejectedException SchemaMissing(KeyOrValue part) => part switch
+    {
+        KeyOrValue.Key => new(42201, "The records have keys, so the request needs key_schema or key_schema_id."),
+        _ => new(42202, "The records have values, so the request needs value_schema or value_schema_id."),
+    };
 
     public static RejectedException InvalidSchema(KeyOrValue part, string reason, Exception? cause = null) =>
         new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);

@@ -28,10 +28,11 @@ internal sealed class DataWriter
         _part = part;
         _rules = DataRules.Of(schema, RuleMode.Write);
         Format = schema.Schema.Format.Embedded;
-        var frame = new ArrayBufferWriter<byte>();
         // For Protobuf, the data is always the first message of the file.
-        (Format == EmbeddedFormat.Protobuf ? SchemaFrame.OfId(schema.Id, 0) : SchemaFrame.OfId(schema.Id)).Write(frame);
-        _frame = frame.WrittenSpan.ToArray();
+        var frame = Format == EmbeddedFormat.Protobuf ? SchemaFrame.OfId(schema.Id, 0) : SchemaFrame.OfId(schema.Id);
+        var buffer = new ArrayBufferWriter<byte>();
+        frame.Write(buffer);
+        _frame = buffer.WrittenSpan.ToArray();
     }
 
     public EmbeddedFormat Format { get; }
@@ -65,16 +66,7 @@ internal sealed class DataWriter
                     PlainData.WriteString(json, destination);
                     break;
                 default:
-                    destination.Write(_frame);
-                    if (_rules is null)
-                    {
-                        _codec!.Write(json, destination);
-                        break;
-                    }
-
-                    var data = new ArrayBufferWriter<byte>();
-                    _codec!.Write(json, data);
-                    destination.Write(_rules.Run(data.WrittenMemory).Span);
+                    WriteWithSchema(json, destination);
                     break;
             }
 
@@ -84,5 +76,19 @@ internal sealed class DataWriter
         {
             throw DataErrors.Malformed(_part, e.Message, e);
         }
+    }
+
+    private void WriteWithSchema(JsonElement json, IBufferWriter<byte> destination)
+    {
+        destination.Write(_frame);
+        if (_rules is null)
+        {
+            _codec!.Write(json, destination);
+            return;
+        }
+
+        var data = new ArrayBufferWriter<byte>();
+        _codec!.Write(json, data);
+        destination.Write(_rules.Run(data.WrittenMemory).Span);
     }
 }

@@ -22,10 +22,10 @@ internal static class PlainData
         if (status != OperationStatus.Done && text.Length - read is 2 or 3 && !text[read..].Contains((byte)'='))
         {
             // Some encoders leave the padding out.
-            Span<byte> last = [(byte)'=', (byte)'=', (byte)'=', (byte)'='];
-            text[read..].CopyTo(last);
-            status = Base64.DecodeFromUtf8(last, span[written..], out _, out var more);
-            written += more;
+            Span<byte> paddedBlock = [(byte)'=', (byte)'=', (byte)'=', (byte)'='];
+            text[read..].CopyTo(paddedBlock);
+            status = Base64.DecodeFromUtf8(paddedBlock, span[written..], out _, out var blockLength);
+            written += blockLength;
         }
 
         if (status != OperationStatus.Done)
@@ -59,6 +59,7 @@ internal static class PlainData
         var reader = new Utf8JsonReader(data, new JsonReaderOptions { MaxDepth = MaxDepth });
         try
         {
+            // Reading every token validates the syntax.
             while (reader.Read())
             {
             }
@@ -77,15 +78,16 @@ internal static class PlainData
         json.WriteRawValue(data, skipInputValidation: true);
     }
 
-    private static ReadOnlySpan<byte> Utf8Of(JsonElement json, string wanted)
+    private static ReadOnlySpan<byte> Utf8Of(JsonElement json, string expected)
     {
         if (json.ValueKind != JsonValueKind.String)
         {
-            throw new FormatException(
-                $"The format wants {wanted}, and not "
-                    + $"{(json.ValueKind is JsonValueKind.True or JsonValueKind.False
-                        ? "a boolean"
-                        : $"a JSON {json.ValueKind.ToString().ToLowerInvariant()}")}.");
+            var actual = json.ValueKind switch
+            {
+                JsonValueKind.True or JsonValueKind.False => "a boolean",
+                _ => $"a JSON {json.ValueKind.ToString().ToLowerInvariant()}",
+            };
+            throw new FormatException($"The format wants {expected}, and not {actual}.");
         }
 
         var raw = JsonMarshal.GetRawUtf8Value(json)[1..^1];

@@ -4,7 +4,7 @@ using Milena.Security;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Checks each record when it goes to its client. A broker has checked its fetch, but that may have been before a denial.</summary>
+/// <summary>Authorizes each record as it is sent to its client, because an ACL may have changed since the broker authorized the fetch.</summary>
 internal static class ReadAccess
 {
     /// <remarks>Only a denial is audited.</remarks>
@@ -12,7 +12,13 @@ internal static class ReadAccess
     public static void Check(HttpContext context, string topic)
     {
         var resource = Resource.Topic(topic);
-        if (context.Caller() is { } caller && !caller.WouldAllow(Operation.Read, resource) && !caller.May(Operation.Read, resource))
+        if (context.Caller() is not { } caller || caller.WouldAllow(Operation.Read, resource))
+        {
+            return;
+        }
+
+        // Unlike WouldAllow, this check is audited.
+        if (!caller.May(Operation.Read, resource))
         {
             throw new ClientException(ErrorCode.TopicAuthorizationFailed, $"{caller.Principal} may no longer read the topic '{topic}'.");
         }

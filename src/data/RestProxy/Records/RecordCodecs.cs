@@ -12,10 +12,11 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
     private const long EntrySize = 1000;
 
-    private static readonly DataWriter[] Plain =
+    /// <summary>Indexed by <see cref="KeyOrValue"/>, then by <see cref="EmbeddedFormat"/>.</summary>
+    private static readonly DataWriter[][] Plain =
     [
-        .. new[] { KeyOrValue.Key, KeyOrValue.Value }.SelectMany(
-            part => new[] { EmbeddedFormat.Binary, EmbeddedFormat.Json, EmbeddedFormat.String }.Select(format => new DataWriter(format, part))),
+        CreateSchemalessWriters(KeyOrValue.Key),
+        CreateSchemalessWriters(KeyOrValue.Value),
     ];
 
     private readonly BoundedCache<(string Topic, KeyOrValue Part, SchemaChoice Choice), DataWriter> _writers = new(CacheSize);
@@ -27,12 +28,15 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     {
         if (choice.Format is { HasSchema: false } format)
         {
-            return new(Plain[((int)part * (int)EmbeddedFormat.Avro) + (int)format]);
+            return new(Plain[(int)part][(int)format]);
         }
 
-        return _writers.TryGet((topic, part, choice), out var writer)
-            ? ReuseWriterAsync(writer, topic, part, choice, cancellation)
-            : MakeWriterAsync(topic, part, choice, cancellation);
+        if (_writers.TryGet((topic, part, choice), out var writer))
+        {
+            return ReuseWriterAsync(writer, topic, part, choice, cancellation);
+        }
+
+        return MakeWriterAsync(topic, part, choice, cancellation);
     }
 
     /// <summary>Writes a key or value as one JSON value.</summary>
@@ -49,7 +53,13 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
         CancellationToken cancellation = default)
     {
-        if (data is not null && format.HasSchema)
+        if (data is null)
+        {
+            json.WriteNullValue();
+            return ValueTask.CompletedTask;
+        }
+
+        if (format.HasSchema)
         {
             return WriteWithSchemaAsync(json, part, data, headers, cancellation);
         }
@@ -58,9 +68,6 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         {
             switch (format)
             {
-                case var _ when data is null:
-                    json.WriteNullValue();
-                    break;
                 case EmbeddedFormat.Binary:
                     json.WriteBase64StringValue(data);
                     break;
@@ -79,6 +86,9 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
             throw DataErrors.Unreadable(part, e.Message, e);
         }
     }
+
+    private static DataWriter[] CreateSchemalessWriters(KeyOrValue part) =>
+        [new(EmbeddedFormat.Binary, part), new(EmbeddedFormat.Json, part), new(EmbeddedFormat.String, part)];
 
     /// <summary>Checks that the writer's schema still exists, because a record with a permanently deleted id cannot be read.</summary>
     private async ValueTask<DataWriter> ReuseWriterAsync(
@@ -127,14 +137,15 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
 
         // Cache "latest" under the resolved id and version: the latest schema may change, but the writer of a given schema does not.
-        var known = (topic, part, choice.IsNewest ? choice with { Id = schema.Id, Version = schema.Version } : choice);
-        if (!_writers.TryGet(known, out var writer))
+        var resolvedChoice = choice.IsNewest ? choice with { Id = schema.Id, Version = schema.Version } : choice;
+        var cacheKey = (topic, part, resolvedChoice);
+        if (!_writers.TryGet(cacheKey, out var writer))
         {
             writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), part);
             // The lookup makes a remote registry's client cache the id, so that the writer can be reused during an outage.
             if (choice.IsNewest || await IsRegisteredAsync(schema, cancellation))
             {
-                _writers.Add(known, writer, EntrySize + (choice.Text?.Length ?? 0));
+                _writers.Add(cacheKey, writer, EntrySize + (choice.Text?.Length ?? 0));
             }
         }
 
@@ -143,10 +154,11 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
     private async ValueTask<RegisteredSchema> FindSchemaAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
+        var usesTopicName = choice.Strategy == SubjectNameStrategy.TopicName;
         if (choice.Id is { } id)
         {
-            var found = await registry.GetAsync(
-                id, choice.Strategy == SubjectNameStrategy.TopicName ? choice.SubjectFor(topic, part, null) : choice.Subject, cancellation);
+            var knownSubject = usesTopicName ? choice.SubjectFor(topic, part, null) : choice.Subject;
+            var found = await registry.GetAsync(id, knownSubject, cancellation);
             return found with { Subject = found.Subject ?? choice.SubjectFor(topic, part, found.Schema) };
         }
 
@@ -155,16 +167,23 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
             return await registry.GetVersionAsync(choice.SubjectFor(topic, part, null), choice.Version, cancellation);
         }
 
-        var format = (choice.Format ?? throw DataErrors.Malformed(part, "The text of a schema comes with its format.")).SchemaFormat;
-        var named = choice.Subject is null && choice.Strategy != SubjectNameStrategy.TopicName ? Parse(part, format, text) : null;
-        return await registry.RegisterAsync(choice.SubjectFor(topic, part, named), new SchemaDefinition(format, text), cancellation: cancellation);
+        if (choice.Format is not { } embeddedFormat)
+        {
+            throw DataErrors.Malformed(part, "The text of a schema comes with its format.");
+        }
+
+        var format = embeddedFormat.SchemaFormat;
+        var needsSchemaName = choice.Subject is null && !usesTopicName;
+        var parsedSchema = needsSchemaName ? Parse(part, format, text) : null;
+        var subject = choice.SubjectFor(topic, part, parsedSchema);
+        return await registry.RegisterAsync(subject, new SchemaDefinition(format, text), cancellation: cancellation);
     }
 
     private static ParsedSchema Parse(KeyOrValue part, SchemaFormat format, string text)
     {
         try
         {
-            using var held = RequestMemory.ReserveForSchema(text);
+            using var reservation = RequestMemory.ReserveForSchema(text);
             return ParsedSchema.Parse(format, text);
         }
         catch (InvalidSchemaException e)
@@ -176,7 +195,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     private async ValueTask WriteWithSchemaAsync(
         Utf8JsonWriter json, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
-        var header = FrameIn(headers, part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
+        var headerName = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
+        var header = FrameIn(headers, headerName);
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
         {
             throw DataErrors.Unreadable(part, "It does not begin with the id of a schema, so it was written without a schema registry.");
@@ -184,15 +204,14 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         try
         {
-            var schema = (frame!.Guid is { } guid
-                ? await registry.GetAsync(guid, cancellation)
-                : await registry.GetAsync(frame.Id!.Value, cancellation: cancellation)).Schema;
+            var schema = (await GetSchemaAsync(frame!, cancellation)).Schema;
             if (schema.Format == SchemaFormat.Protobuf && !SchemaFrame.TryRead(header ?? data, SchemaFormat.Protobuf, out frame, out length))
             {
                 throw new FormatException("It does not name its message in the schema.");
             }
 
-            schema.CreateJsonCodec(frame!.MessageIndexes).Read(data.AsSpan(header is null ? length : 0), json);
+            var payloadStart = header is null ? length : 0;
+            schema.CreateJsonCodec(frame!.MessageIndexes).Read(data.AsSpan(payloadStart), json);
         }
         catch (RegistryException e)
         {
@@ -202,6 +221,16 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         {
             throw DataErrors.Unreadable(part, e.Message, e);
         }
+    }
+
+    private ValueTask<RegisteredSchema> GetSchemaAsync(SchemaFrame frame, CancellationToken cancellation)
+    {
+        if (frame.Guid is { } guid)
+        {
+            return registry.GetAsync(guid, cancellation);
+        }
+
+        return registry.GetAsync(frame.Id!.Value, cancellation: cancellation);
     }
 
     private static byte[]? FrameIn(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)

@@ -41,9 +41,18 @@ internal readonly record struct SchemaChoice
             return part == KeyOrValue.Key ? $"{topic}-key" : $"{topic}-value";
         }
 
-        var name = schema?.Name ?? throw DataErrors.Malformed(part, schema is null
-            ? "The subject is named after the schema. Give the schema or its id, or name the subject."
-            : "The subject is named after the schema, and the schema has no name. Name the subject.");
+        if (schema is null)
+        {
+            throw DataErrors.Malformed(
+                part, "The subject is named after the schema. Give the schema or its id, or name the subject.");
+        }
+
+        if (schema.Name is not { } name)
+        {
+            throw DataErrors.Malformed(
+                part, "The subject is named after the schema, and the schema has no name. Name the subject.");
+        }
+
         return Strategy == SubjectNameStrategy.RecordName ? name : $"{topic}-{name}";
     }
 }

@@ -2,10 +2,11 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Continues the requests that await it one after the other, behind the work that is queued on the thread pool. Thread-safe.</summary>
+/// <summary>An awaitable that groups concurrent requests into rounds, so that their records share batches. Thread-safe.</summary>
 /// <remarks>
-/// A producer without linger sends a record before the next request is read, and a batch costs more than a request. The records of a round share
-/// batches, and an idle node adds no wait. Each open request waits at most once, which bounds a round.
+/// A producer without linger sends a record before the next request is read, and a batch costs more than a request.
+/// A round is queued behind the thread pool's pending work, and then resumes its requests one after the other.
+/// On an idle node that adds no delay. Each open request waits at most once, which bounds the size of a round.
 /// </remarks>
 internal sealed class SendRounds : INotifyCompletion, IThreadPoolWorkItem
 {
@@ -26,7 +27,8 @@ internal sealed class SendRounds : INotifyCompletion, IThreadPoolWorkItem
         lock (_lock)
         {
             _waiting.Add(continuation);
-            if (_waiting.Count > 1)
+            var isRoundQueued = _waiting.Count > 1;
+            if (isRoundQueued)
             {
                 return;
             }

@@ -15,33 +15,12 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
     public void Map(V2Routes routes)
     {
         routes.Post("/consumers/{group}", CreateAsync);
-        routes.Delete(Instance, async context =>
-        {
-            await instances.DeleteAsync(context.Caller()?.Principal, Group(context), Name(context));
-            await context.WriteNothing();
-        });
+        routes.Delete(Instance, DeleteInstanceAsync);
         routes.Post($"{Instance}/subscription", SubscribeAsync);
-        routes.Get($"{Instance}/subscription", async context =>
-        {
-            IReadOnlyList<string> topics = [];
-            await UseAsync(
-                context, async reader => topics = await reader.TopicsAsync((await upstream.ClientAsync(context)).Admin, context.RequestAborted));
-            await context.WriteJsonAsync(new TopicsResponse(topics), V2Json.Relaxed.TopicsResponse);
-        });
+        routes.Get($"{Instance}/subscription", GetSubscriptionAsync);
         routes.Delete($"{Instance}/subscription", context => UseAndRespondAsync(context, reader => reader.UnsubscribeAsync()));
-        routes.Post($"{Instance}/assignments", async context =>
-        {
-            var partitions = PartitionsOf(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
-            await UseAndRespondAsync(context, reader => Done(() => reader.Assign(partitions)));
-        });
-        routes.Get($"{Instance}/assignments", async context =>
-        {
-            IReadOnlyCollection<TopicPartition> partitions = [];
-            await UseAsync(context, reader => Done(() => partitions = reader.Assignment));
-            await context.WriteJsonAsync(
-                new PartitionsBody([.. Sorted(partitions).Select(partition => new PartitionBody(partition.Topic, partition.Partition))]),
-                V2Json.Relaxed.PartitionsBody);
-        });
+        routes.Post($"{Instance}/assignments", AssignPartitionsAsync);
+        routes.Get($"{Instance}/assignments", GetAssignmentAsync);
         routes.Get($"{Instance}/records", ReadAsync);
         routes.Post($"{Instance}/offsets", CommitAsync);
         routes.Get($"{Instance}/offsets", CommittedAsync);
@@ -54,7 +33,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
     {
         using var body = await context.ReadDocumentAsync();
         var group = Group(context);
-        var name = await instances.CreateAsync(context, group, body is null ? new InstanceSettings() : InstanceSettings.Read(body.RootElement));
+        var settings = body is null ? new InstanceSettings() : InstanceSettings.Read(body.RootElement);
+        var name = await instances.CreateAsync(context, group, settings);
         // An instance lives in this process, so its requests must come back here.
         var url = upstream.Options.AdvertisedUrl?.ToString().TrimEnd('/') ?? $"{context.Request.Scheme}://{context.Request.Host}";
         await context.WriteJsonAsync(
@@ -62,18 +42,55 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
             V2Json.Relaxed.InstanceResponse);
     }
 
+    private async Task DeleteInstanceAsync(HttpContext context)
+    {
+        await instances.DeleteAsync(context.Caller()?.Principal, Group(context), Name(context));
+        await context.WriteNothing();
+    }
+
     private async Task SubscribeAsync(HttpContext context)
     {
         var body = await context.ReadJsonAsync(V2Json.Relaxed.SubscriptionBody);
-        if (body.Topics is { } topics)
+        if (body.Topics is { Count: 0 })
         {
-            await UseAndRespondAsync(context, reader => topics.Count == 0 ? reader.UnsubscribeAsync() : Done(() => reader.Subscribe(topics)));
+            await UseAndRespondAsync(context, reader => reader.UnsubscribeAsync());
+        }
+        else if (body.Topics is { } topics)
+        {
+            await UseAndRespondAsync(context, reader => Done(() => reader.Subscribe(topics)));
         }
         else
         {
-            var pattern = PatternOf(body.TopicPattern ?? throw V2Errors.Malformed("Name the topics, or give a topic_pattern."));
+            var patternText = body.TopicPattern
+                ?? throw V2Errors.Malformed("Name the topics, or give a topic_pattern.");
+            var pattern = PatternOf(patternText);
             await UseAndRespondAsync(context, reader => Done(() => reader.Subscribe(pattern)));
         }
+    }
+
+    private async Task GetSubscriptionAsync(HttpContext context)
+    {
+        IReadOnlyList<string> topics = [];
+        await UseAsync(context, async reader =>
+        {
+            var client = await upstream.ClientAsync(context);
+            topics = await reader.TopicsAsync(client.Admin, context.RequestAborted);
+        });
+        await context.WriteJsonAsync(new TopicsResponse(topics), V2Json.Relaxed.TopicsResponse);
+    }
+
+    private async Task AssignPartitionsAsync(HttpContext context)
+    {
+        var partitions = PartitionsOf(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
+        await UseAndRespondAsync(context, reader => Done(() => reader.Assign(partitions)));
+    }
+
+    private async Task GetAssignmentAsync(HttpContext context)
+    {
+        IReadOnlyCollection<TopicPartition> partitions = [];
+        await UseAsync(context, reader => Done(() => partitions = reader.Assignment));
+        var entries = Sorted(partitions).Select(partition => new PartitionBody(partition.Topic, partition.Partition));
+        await context.WriteJsonAsync(new PartitionsBody([.. entries]), V2Json.Relaxed.PartitionsBody);
     }
 
     private async Task ReadAsync(HttpContext context)
@@ -84,11 +101,18 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
             throw V2Errors.FormatMismatch(context.Request.Headers.Accept, instance.Format);
         }
 
-        var options = upstream.Options;
-        var maxBytes = context.Number("max_bytes") is { } wanted and > 0 ? Math.Min(wanted, options.MaxReadBytes) : options.MaxReadBytes;
-        TimeSpan? timeout = context.Number("timeout") is { } milliseconds and > 0
-            ? TimeSpan.FromMilliseconds(Math.Min(milliseconds, int.MaxValue))
-            : null;
+        var maxBytes = upstream.Options.MaxReadBytes;
+        if (context.Number("max_bytes") is { } requestedBytes and > 0)
+        {
+            maxBytes = Math.Min(requestedBytes, maxBytes);
+        }
+
+        TimeSpan? timeout = null;
+        if (context.Number("timeout") is { } milliseconds and > 0)
+        {
+            timeout = TimeSpan.FromMilliseconds(Math.Min(milliseconds, int.MaxValue));
+        }
+
         RequestMemory.Of(context).Reserve(RecordsResponse.BufferBytes);
         var response = new RecordsResponse(context, await upstream.CodecsAsync(context), instance.Format, maxBytes);
         await instance.ReadAsync(response, timeout, context.RequestAborted);
@@ -113,11 +137,12 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets = null!;
         // Without a body, report all assigned partitions: many HTTP clients cannot send a body with GET.
         await UseAsync(context, async reader => offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
-        await context.WriteJsonAsync(
-            new OffsetsBody(
-                [.. Sorted(offsets.Keys).Select(partition =>
-                    new OffsetBody(partition.Topic, partition.Partition, offsets[partition].Offset, offsets[partition].Metadata))]),
-            V2Json.Relaxed.OffsetsBody);
+        var entries = Sorted(offsets.Keys).Select(partition =>
+        {
+            var committed = offsets[partition];
+            return new OffsetBody(partition.Topic, partition.Partition, committed.Offset, committed.Metadata);
+        });
+        await context.WriteJsonAsync(new OffsetsBody([.. entries]), V2Json.Relaxed.OffsetsBody);
     }
 
     private async Task SeekAsync(HttpContext context)
@@ -149,7 +174,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         await UseAndRespondAsync(context, async reader =>
         {
             await reader.WaitForGroupAsync(context.RequestAborted);
-            foreach (var partition in partitions.Count == 0 ? reader.Assignment : partitions)
+            var partitionsToSeek = partitions.Count == 0 ? reader.Assignment : partitions;
+            foreach (var partition in partitionsToSeek)
             {
                 await reader.SeekAsync(partition, seek, context.RequestAborted);
             }

@@ -3,7 +3,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>A consumer that HTTP clients read with. Its requests take turns, and it ends when none comes for a while.</summary>
+/// <summary>A consumer that HTTP clients read with. It serves one request at a time, and expires when idle.</summary>
 internal sealed class ConsumerInstance
 {
     private readonly InstanceReader _reader;
@@ -41,7 +41,7 @@ internal sealed class ConsumerInstance
 
     public EmbeddedFormat Format => _settings.Format;
 
-    /// <summary>Does something with the consumer when it is this request's turn.</summary>
+    /// <summary>Runs <paramref name="work"/> with exclusive access to the consumer.</summary>
     /// <exception cref="RejectedException">The instance has ended, or its state does not allow that.</exception>
     public async Task UseAsync(Func<InstanceReader, Task> work, CancellationToken cancellation)
     {
@@ -88,8 +88,13 @@ internal sealed class ConsumerInstance
                 await reader.WaitForGroupAsync(cancellation);
             }
 
-            var longest = _settings.ReadTimeout ?? _options.ReadTimeout;
-            await FillAsync(reader, response, timeout < longest ? timeout.Value : longest, cancellation);
+            var wait = _settings.ReadTimeout ?? _options.ReadTimeout;
+            if (timeout is { } requested && requested < wait)
+            {
+                wait = requested;
+            }
+
+            await FillAsync(reader, response, wait, cancellation);
         },
         cancellation);
 
@@ -132,24 +137,26 @@ internal sealed class ConsumerInstance
 
     private async Task EndAsync(bool isDone)
     {
-        if (!_isClosed)
+        if (_isClosed)
         {
-            _isClosed = true;
-            await _expiry.DisposeAsync();
-            await StopIdlingAsync();
-            if (isDone)
-            {
-                _reader.Progress.Processed();
-            }
+            return;
+        }
 
-            try
-            {
-                await _reader.DisposeAsync();
-            }
-            finally
-            {
-                _share?.Dispose();
-            }
+        _isClosed = true;
+        await _expiry.DisposeAsync();
+        await StopIdlingAsync();
+        if (isDone)
+        {
+            _reader.Progress.Processed();
+        }
+
+        try
+        {
+            await _reader.DisposeAsync();
+        }
+        finally
+        {
+            _share?.Dispose();
         }
     }
 
@@ -162,15 +169,17 @@ internal sealed class ConsumerInstance
     private async Task FillAsync(InstanceReader reader, RecordsResponse response, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = _options.Time.GetTimestamp();
-        var taken = new List<ConsumedRecord<byte[], byte[]>>();
+        var addedRecords = new List<ConsumedRecord<byte[], byte[]>>();
         try
         {
             while (true)
             {
                 if (!reader.TryTake(out var record))
                 {
-                    if (await reader.FetchAsync(
-                        response.WaitFor(timeout - _options.Time.GetElapsedTime(start), _settings.MinBytes), _ending.Token, cancellation))
+                    var remaining = timeout - _options.Time.GetElapsedTime(start);
+                    var wait = response.WaitFor(remaining, _settings.MinBytes);
+                    var hasFetched = await reader.FetchAsync(wait, _ending.Token, cancellation);
+                    if (hasFetched)
                     {
                         continue;
                     }
@@ -183,7 +192,7 @@ internal sealed class ConsumerInstance
                     break;
                 }
 
-                taken.Add(record);
+                addedRecords.Add(record);
             }
 
             // A short response is not sent before this point, so sending it can still fail here.
@@ -193,11 +202,11 @@ internal sealed class ConsumerInstance
         catch
         {
             // The client gets no complete response, so the next request returns these records again.
-            reader.Progress.PutBack(taken);
+            reader.Progress.PutBack(addedRecords);
             throw;
         }
 
-        reader.EndRead(taken);
+        reader.EndRead(addedRecords);
     }
 
     /// <returns>False if the response is full, or the record is unreadable. In that case the next request reports the error.</returns>

@@ -52,7 +52,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             MaxBytes = MaxBytesAtHand,
             MaxWaitingBytes = MaxBytesAtHand,
         });
-        _committedAt = _readAt = time.GetTimestamp();
+        _readAt = time.GetTimestamp();
+        _committedAt = _readAt;
     }
 
     public ReadProgress Progress { get; } = new();
@@ -71,9 +72,10 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             await CommitProcessedAsync(cancellation);
         }
 
-        if (Interlocked.Exchange(ref _problem, null) is { } problem)
+        var failure = Interlocked.Exchange(ref _problem, null);
+        if (failure is not null)
         {
-            ExceptionDispatchInfo.Throw(problem);
+            ExceptionDispatchInfo.Throw(failure);
         }
 
         SetPaused(false);
@@ -114,8 +116,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             return false;
         }
 
-        using var time = new CancellationTokenSource(wait, _time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(time.Token, enough, cancellation);
+        using var timeout = new CancellationTokenSource(wait, _time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, enough, cancellation);
         try
         {
             Progress.Fetched(await _consumer.NextBatchAsync(limit.Token));
@@ -148,9 +150,16 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     }
 
     /// <summary>The topics that the instance is subscribed to.</summary>
-    public async Task<IReadOnlyList<string>> TopicsAsync(AdminClient admin, CancellationToken cancellation) => _pattern is null
-        ? [.. _topics.Distinct().Order(StringComparer.Ordinal)]
-        : [.. (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Where(name => _pattern.IsMatch(name))];
+    public async Task<IReadOnlyList<string>> TopicsAsync(AdminClient admin, CancellationToken cancellation)
+    {
+        if (_pattern is null)
+        {
+            return [.. _topics.Distinct().Order(StringComparer.Ordinal)];
+        }
+
+        var topics = await admin.ListTopicsAsync(cancellation: cancellation);
+        return [.. topics.Select(topic => topic.Name).Where(name => _pattern.IsMatch(name))];
+    }
 
     public async Task UnsubscribeAsync()
     {
@@ -163,9 +172,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     public void Assign(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var gone = _consumer.Assignment.Except(partitions).ToList();
+        var unassigned = _consumer.Assignment.Except(partitions).ToList();
         _consumer.Assign(partitions);
-        gone.ForEach(Progress.Moved);
+        unassigned.ForEach(Progress.Moved);
     }
 
     public async Task SeekAsync(TopicPartition partition, Action<Consumer<byte[], byte[]>, TopicPartition> seek, CancellationToken cancellation)
@@ -200,8 +209,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         if (!IsJoining)
         {
-            var left = Timeout - _time.GetElapsedTime(_readAt);
-            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, _time, stop);
+            var remaining = Timeout - _time.GetElapsedTime(_readAt);
+            var delay = remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
+            await Task.Delay(delay, _time, stop);
             await CommitProcessedAsync(stop);
         }
 
@@ -225,9 +235,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private RebalanceCallbacks Callbacks => new() { Assigned = AssignedAsync, Revoked = RevokedAsync, Lost = LostAsync };
 
-    private static void ThrowIfOther(bool isOther)
+    private static void ThrowIfOther(bool isMixed)
     {
-        if (isOther)
+        if (isMixed)
         {
             throw V2Errors.IllegalState(
                 "An instance reads by topics, by a pattern or by assigned partitions, and cannot mix them. Delete its subscription first.");
@@ -236,18 +246,25 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private async Task AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var left = partitions.Select(partition => (Partition: partition, Offset: Progress.Assigned(partition)))
-            .Where(entry => entry.Offset is not null)
-            .ToList();
-        if (left.Count > 0)
+        var reassigned = new List<(TopicPartition Partition, long Offset)>();
+        foreach (var partition in partitions)
         {
-            var committed = await _consumer.CommittedAsync([.. left.Select(entry => entry.Partition)]);
+            var resumeOffset = Progress.Assigned(partition);
+            if (resumeOffset is not null)
+            {
+                reassigned.Add((partition, resumeOffset.Value));
+            }
+        }
+
+        if (reassigned.Count > 0)
+        {
+            var committed = await _consumer.CommittedAsync([.. reassigned.Select(entry => entry.Partition)]);
             // Drop this instance's older uncommitted offsets, so that a later commit cannot move the group back.
             Progress.Committed(committed);
-            foreach (var (partition, offset) in left)
+            foreach (var (partition, offset) in reassigned)
             {
                 // Continue at the later offset: another member may have read further in the meantime.
-                _consumer.Seek(partition, Math.Max(offset!.Value, committed.GetValueOrDefault(partition).Offset));
+                _consumer.Seek(partition, Math.Max(offset, committed.GetValueOrDefault(partition).Offset));
             }
         }
 
@@ -271,7 +288,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private void SetPaused(bool isPaused)
     {
-        foreach (var partition in isPaused ? _consumer.Assignment.Except(_consumer.Paused) : _consumer.Paused)
+        var partitionsToChange = isPaused ? _consumer.Assignment.Except(_consumer.Paused) : _consumer.Paused;
+        foreach (var partition in partitionsToChange)
         {
             try
             {
@@ -304,13 +322,17 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records again.</summary>
     private async Task CommitQuietlyAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
     {
-        using var time = new CancellationTokenSource(CommitTimeout, _time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(time.Token, cancellation);
+        using var timeout = new CancellationTokenSource(CommitTimeout, _time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
             await CommitAsync(offsets, limit.Token);
         }
-        catch (Exception e) when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (ClientException e)
+        {
+            NotCommitted(_logger, _group, e.Message);
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
             NotCommitted(_logger, _group, e.Message);
         }

@@ -49,23 +49,13 @@ internal sealed record InstanceSettings
                     settings = settings with { Name = text };
                     break;
                 case "format":
-                    settings = settings with
-                    {
-                        Format = EmbeddedFormats.Find(text) is { } format and not EmbeddedFormat.String
-                            ? format
-                            : throw V2Errors.Malformed($"'{text}' is no format of an instance. Give binary, json, avro, jsonschema or protobuf.")
-                    };
+                    settings = settings with { Format = ParseFormat(text) };
                     break;
                 case "auto.offset.reset":
                     settings = settings with { OffsetReset = ReadReset(text) };
                     break;
                 case "auto.commit.enable":
-                    settings = settings with
-                    {
-                        IsCommitting = bool.TryParse(text, out var isCommitting)
-                            ? isCommitting
-                            : throw V2Errors.InvalidConsumer($"{field.Name} must be true or false, not {text}.")
-                    };
+                    settings = settings with { IsCommitting = ParseBoolean(field.Name, text) };
                     break;
                 case "fetch.min.bytes" or "responseMinBytes":
                     settings = settings with { MinBytes = ReadMinBytes(field.Name, text) };
@@ -86,6 +76,28 @@ internal sealed record InstanceSettings
         }
 
         return settings;
+    }
+
+    private static EmbeddedFormat ParseFormat(string text)
+    {
+        var format = EmbeddedFormats.Find(text);
+        if (format is null or EmbeddedFormat.String)
+        {
+            throw V2Errors.Malformed(
+                $"'{text}' is no format of an instance. Give binary, json, avro, jsonschema or protobuf.");
+        }
+
+        return format.Value;
+    }
+
+    private static bool ParseBoolean(string name, string text)
+    {
+        if (!bool.TryParse(text, out var value))
+        {
+            throw V2Errors.InvalidConsumer($"{name} must be true or false, not {text}.");
+        }
+
+        return value;
     }
 
     private static OffsetReset ReadReset(string text)
@@ -109,14 +121,17 @@ internal sealed record InstanceSettings
         }
     }
 
-    private static int? ReadMinBytes(string name, string text) => ReadNumber(name, text, lowest: -1) switch
+    private static int? ReadMinBytes(string name, string text)
     {
-        -1 => null,
-        <= MaxMinBytes and var bytes => bytes,
-        _ =>
-            throw new RejectedException(
-                40001, $"{name} may be up to {MaxMinBytes}, and is {text}."),
-    };
+        const int unset = -1;
+        var bytes = ReadNumber(name, text, lowest: unset);
+        if (bytes > MaxMinBytes)
+        {
+            throw new RejectedException(40001, $"{name} may be up to {MaxMinBytes}, and is {text}.");
+        }
+
+        return bytes == unset ? null : bytes;
+    }
 
     private static int ReadNumber(string name, string text, int lowest = 0)
     {

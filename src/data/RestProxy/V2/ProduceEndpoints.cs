@@ -31,7 +31,13 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
 
         var (producer, codecs) = upstream.WritersOf(context);
-        if (!TopicCreation.IsKnown(producer, topic) || await ProduceRequest.TryReadSingleAsync(body, codecs, topic, format) is not { } request)
+        if (!TopicCreation.IsKnown(producer, topic))
+        {
+            return false;
+        }
+
+        var request = await ProduceRequest.TryReadSingleAsync(body, codecs, topic, format);
+        if (request is null)
         {
             return false;
         }
@@ -58,19 +64,19 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private static async Task SendAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
     {
         // Send all records before awaiting the first result, so that they are batched and keep their order.
-        var sending = new List<ValueTask<RecordPosition>>(request.Count);
+        var pendingSends = new List<ValueTask<RecordPosition>>(request.Count);
         for (var index = 0; index < request.Count; index++)
         {
             var record = request[index];
-            sending.Add(Send(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted));
+            pendingSends.Add(Send(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted));
         }
 
-        var responses = new List<SentResponse>(sending.Count);
-        foreach (var record in sending)
+        var responses = new List<SentResponse>(pendingSends.Count);
+        foreach (var pendingSend in pendingSends)
         {
             try
             {
-                var position = await record;
+                var position = await pendingSend;
                 responses.Add(new SentResponse(position.Partition, position.Offset, null, null));
             }
             catch (ClientException e)
@@ -84,32 +90,46 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             throw V2Errors.PartitionNotFound(context);
         }
 
-        // Authentication and authorization errors also set the HTTP status, as in Confluent's proxy.
-        var status = responses.Exists(response => response.ErrorCode / 100 == StatusCodes.Status401Unauthorized) ? StatusCodes.Status401Unauthorized
-            : responses.Exists(response => response.ErrorCode / 100 == StatusCodes.Status403Forbidden) ? StatusCodes.Status403Forbidden
-            : StatusCodes.Status200OK;
-        await context.WriteJsonAsync(new ProduceResponse(responses, request.KeySchemaId, request.ValueSchemaId),
-            V2Json.Relaxed.ProduceResponse, status);
+        var body = new ProduceResponse(responses, request.KeySchemaId, request.ValueSchemaId);
+        await context.WriteJsonAsync(body, V2Json.Relaxed.ProduceResponse, GetHttpStatus(responses));
+    }
+
+    /// <summary>Authentication and authorization errors also set the HTTP status, as in Confluent's proxy.</summary>
+    private static int GetHttpStatus(List<SentResponse> responses)
+    {
+        // An error code is an HTTP status followed by two digits.
+        if (responses.Exists(response => response.ErrorCode / 100 == StatusCodes.Status401Unauthorized))
+        {
+            return StatusCodes.Status401Unauthorized;
+        }
+
+        if (responses.Exists(response => response.ErrorCode / 100 == StatusCodes.Status403Forbidden))
+        {
+            return StatusCodes.Status403Forbidden;
+        }
+
+        return StatusCodes.Status200OK;
     }
 
     private async ValueTask<bool> ExistsAsync(Producer producer, string topic, HttpContext context)
     {
-        if (!_known.TryGet(topic, out _) || !TopicCreation.IsKnown(producer, topic))
+        if (_known.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
         {
-            var admin = (await upstream.ClientAsync(context)).Admin;
-            switch ((await admin.DescribeTopicsAsync([topic], cancellation: context.RequestAborted)).Errors.GetValueOrDefault(topic)?.Code)
-            {
-                case ErrorCode.InvalidTopicException:
-                    throw V2Errors.TopicNotFound(topic);
-                case ErrorCode.UnknownTopicOrPartition:
-                    return false;
-                default:
-                    _known.Add(topic, true, cost: 1);
-                    break;
-            }
+            return true;
         }
 
-        return true;
+        var admin = (await upstream.ClientAsync(context)).Admin;
+        var descriptions = await admin.DescribeTopicsAsync([topic], cancellation: context.RequestAborted);
+        switch (descriptions.Errors.GetValueOrDefault(topic)?.Code)
+        {
+            case ErrorCode.InvalidTopicException:
+                throw V2Errors.TopicNotFound(topic);
+            case ErrorCode.UnknownTopicOrPartition:
+                return false;
+            default:
+                _known.Add(topic, true, cost: 1);
+                return true;
+        }
     }
 
     private static ValueTask<RecordPosition> Send(Producer producer, string topic, SentRecord record, CancellationToken cancellation)

@@ -46,11 +46,16 @@ internal sealed class ProduceRequest
         {
             using var body = JsonDocument.Parse(json);
             var fields = ReadFields(body.RootElement);
-            return fields.Records.GetArrayLength() == 1 ? await ReadAsync(fields, codecs, topic, format, CancellationToken.None) : null;
+            if (fields.Records.GetArrayLength() != 1)
+            {
+                return null;
+            }
+
+            return await ReadAsync(fields, codecs, topic, format, CancellationToken.None);
         }
         catch (JsonException)
         {
-            // The reader for all bodies takes a byte-order mark and deeper nesting, and reports errors.
+            // Fall back to the general reader, which accepts a byte-order mark and deeper nesting, and reports errors.
             return null;
         }
     }
@@ -59,15 +64,15 @@ internal sealed class ProduceRequest
         Fields fields, RecordCodecs codecs, string topic, EmbeddedFormat format, CancellationToken cancellation)
     {
         var request = new ProduceRequest();
-        var keys = await FindWriterAsync(codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, cancellation);
-        var values = await FindWriterAsync(codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, cancellation);
-        request.KeySchemaId = keys?.Schema?.Id;
-        request.ValueSchemaId = values?.Schema?.Id;
+        var keyWriter = await FindWriterAsync(codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, cancellation);
+        var valueWriter = await FindWriterAsync(codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, cancellation);
+        request.KeySchemaId = keyWriter?.Schema?.Id;
+        request.ValueSchemaId = valueWriter?.Schema?.Id;
         foreach (var record in fields.Records.EnumerateArray())
         {
             try
             {
-                request.Add(record, keys, values);
+                request.Add(record, keyWriter, valueWriter);
             }
             catch (RejectedException e)
             {
@@ -125,18 +130,20 @@ internal sealed class ProduceRequest
     {
         if (schema is not null && id is not null)
         {
-            throw V2Errors.Malformed(
-                part == KeyOrValue.Key
-                    ? "Give one of key_schema and key_schema_id, not both."
-                    : "Give one of value_schema and value_schema_id, not both.");
+            var field = part == KeyOrValue.Key ? "key_schema" : "value_schema";
+            throw V2Errors.Malformed($"Give one of {field} and {field}_id, not both.");
         }
 
-        return format.HasSchema && schema is null && id is null
-            ? null
-            : await codecs.FindWriterAsync(topic, part, new SchemaChoice { Format = format, Text = schema, Id = id }, cancellation);
+        if (format.HasSchema && schema is null && id is null)
+        {
+            return null;
+        }
+
+        var choice = new SchemaChoice { Format = format, Text = schema, Id = id };
+        return await codecs.FindWriterAsync(topic, part, choice, cancellation);
     }
 
-    private void Add(JsonElement record, DataWriter? keys, DataWriter? values)
+    private void Add(JsonElement record, DataWriter? keyWriter, DataWriter? valueWriter)
     {
         if (record.ValueKind != JsonValueKind.Object)
         {
@@ -163,22 +170,28 @@ internal sealed class ProduceRequest
             }
         }
 
-        _records.Add((partition, Write(key, keys, KeyOrValue.Key), Write(value, values, KeyOrValue.Value)));
+        _records.Add((partition, Write(key, keyWriter, KeyOrValue.Key), Write(value, valueWriter, KeyOrValue.Value)));
     }
 
     private Range? Write(JsonElement json, DataWriter? writer, KeyOrValue part)
     {
         if (writer is null)
         {
-            return json.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined ? null : throw DataErrors.SchemaMissing(part);
+            if (json.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined)
+            {
+                return null;
+            }
+
+            throw DataErrors.SchemaMissing(part);
         }
 
         var start = _bytes.WrittenCount;
-        return writer.Write(json, _bytes) ? start.._bytes.WrittenCount : null;
+        var hasData = writer.Write(json, _bytes);
+        return hasData ? start.._bytes.WrittenCount : null;
     }
 
     // Without the cast, null would convert to empty memory, which is an empty key or value and not a missing one.
-    private ReadOnlyMemory<byte>? Part(Range? range) => range is { } where ? _bytes.WrittenMemory[where] : (ReadOnlyMemory<byte>?)null;
+    private ReadOnlyMemory<byte>? Part(Range? range) => range is { } slice ? _bytes.WrittenMemory[slice] : (ReadOnlyMemory<byte>?)null;
 
     private static string? Text(JsonProperty field) => field.Value.ValueKind switch
     {

@@ -13,6 +13,8 @@ internal sealed class ReadProgress
     private readonly LinkedList<ConsumedRecord<byte[], byte[]>> _ready = [];
     private readonly Dictionary<TopicPartition, CommittedOffset> _given = [];
     private readonly Dictionary<TopicPartition, CommittedOffset> _processed = [];
+
+    /// <summary>For each revoked partition, where reading continues if it is assigned again.</summary>
     private readonly Dictionary<TopicPartition, long> _left = [];
 
     public bool HasReady
@@ -70,10 +72,10 @@ internal sealed class ReadProgress
         {
             foreach (var record in records.Reverse())
             {
-                if (_left.TryGetValue(record.TopicPartition, out var left))
+                if (_left.TryGetValue(record.TopicPartition, out var resumeOffset))
                 {
                     // The partition was revoked in the meantime. If it is assigned again, reading continues at this record.
-                    _left[record.TopicPartition] = Math.Min(left, record.Offset);
+                    _left[record.TopicPartition] = Math.Min(resumeOffset, record.Offset);
                 }
                 else
                 {
@@ -98,14 +100,14 @@ internal sealed class ReadProgress
     }
 
     /// <summary>The offsets that are processed but not yet committed.</summary>
-    /// <param name="held">
+    /// <param name="assignment">
     /// The partitions that the instance has now. Others are left out, because one of them would make the group refuse the whole commit.
     /// </param>
-    public IReadOnlyDictionary<TopicPartition, CommittedOffset> ToCommit(IReadOnlyCollection<TopicPartition> held)
+    public IReadOnlyDictionary<TopicPartition, CommittedOffset> ToCommit(IReadOnlyCollection<TopicPartition> assignment)
     {
         lock (_lock)
         {
-            return _processed.Where(pair => held.Contains(pair.Key)).ToDictionary();
+            return _processed.Where(pair => assignment.Contains(pair.Key)).ToDictionary();
         }
     }
 
@@ -116,11 +118,11 @@ internal sealed class ReadProgress
         {
             foreach (var (partition, offset) in offsets)
             {
-                foreach (var known in new[] { _given, _processed })
+                foreach (var uncommittedOffsets in new[] { _given, _processed })
                 {
-                    if (known.TryGetValue(partition, out var own) && own.Offset <= offset.Offset)
+                    if (uncommittedOffsets.TryGetValue(partition, out var uncommitted) && uncommitted.Offset <= offset.Offset)
                     {
-                        known.Remove(partition);
+                        uncommittedOffsets.Remove(partition);
                     }
                 }
             }
@@ -136,9 +138,11 @@ internal sealed class ReadProgress
         {
             foreach (var (partition, position) in positions)
             {
-                if ((_ready.FirstOrDefault(record => record.TopicPartition == partition)?.Offset ?? position) is { } next)
+                var firstBuffered = _ready.FirstOrDefault(record => record.TopicPartition == partition);
+                var resumeOffset = firstBuffered?.Offset ?? position;
+                if (resumeOffset is not null)
                 {
-                    _left[partition] = next;
+                    _left[partition] = resumeOffset.Value;
                 }
 
                 Drop(partition);
@@ -154,7 +158,7 @@ internal sealed class ReadProgress
     {
         lock (_lock)
         {
-            return _left.Remove(partition, out var left) ? left : null;
+            return _left.Remove(partition, out var resumeOffset) ? resumeOffset : null;
         }
     }
 

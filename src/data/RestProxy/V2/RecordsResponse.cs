@@ -32,10 +32,22 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
     public bool HasCapacityFor(ConsumedRecord<byte[], byte[]> record) => Count == 0 || _bytes + SizeOf(record) <= maxBytes;
 
     /// <summary>How long to wait for more records.</summary>
-    public TimeSpan WaitFor(TimeSpan left, int? minBytes) =>
-        Count == 0 || _bytes < minBytes ? left
-        : minBytes is not null || _bytes >= maxBytes ? TimeSpan.Zero
-        : left < Linger ? left : Linger;
+    public TimeSpan WaitFor(TimeSpan remaining, int? minBytes)
+    {
+        var isBelowMinimum = minBytes is { } minimum && _bytes < minimum;
+        if (Count == 0 || isBelowMinimum)
+        {
+            return remaining;
+        }
+
+        var hasEnough = minBytes is not null || _bytes >= maxBytes;
+        if (hasEnough)
+        {
+            return TimeSpan.Zero;
+        }
+
+        return remaining < Linger ? remaining : Linger;
+    }
 
     /// <exception cref="RejectedException">The record cannot be shown in this format. The response stays as it was.</exception>
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
@@ -70,7 +82,12 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
     public Task EndAsync(CancellationToken cancellation)
     {
         _piece.Write(Count == 0 ? "[]"u8 : "]"u8);
-        return _body is null ? context.WriteAsync(_piece.WrittenMemory) : _body.WriteAsync(_piece.WrittenMemory, cancellation).AsTask();
+        if (_body is null)
+        {
+            return context.WriteAsync(_piece.WrittenMemory);
+        }
+
+        return _body.WriteAsync(_piece.WrittenMemory, cancellation).AsTask();
     }
 
     private static long SizeOf(ConsumedRecord<byte[], byte[]> record) => (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);

@@ -50,10 +50,16 @@ internal static class V2Errors
             StatusCodes.Status503ServiceUnavailable,
             $"There are {max} consumer instances, and there may be no more. Delete those that are not needed.");
 
-    public static RejectedException OfCluster(ClientException cause) =>
-        cause is CommitFailedException
-            ? IllegalState(cause.Message, cause)
-            : new(CodeOf(cause), cause.Code == ErrorCode.UnknownTopicOrPartition ? cause.Message : $"Kafka error: {cause.Message}", cause);
+    public static RejectedException OfCluster(ClientException cause)
+    {
+        if (cause is CommitFailedException)
+        {
+            return IllegalState(cause.Message, cause);
+        }
+
+        var message = cause.Code == ErrorCode.UnknownTopicOrPartition ? cause.Message : $"Kafka error: {cause.Message}";
+        return new RejectedException(CodeOf(cause), message, cause);
+    }
 
     /// <summary>The API's code for an error. Also used for a single failed record in an otherwise successful request.</summary>
     public static int CodeOf(ClientException error) => error.Code switch
