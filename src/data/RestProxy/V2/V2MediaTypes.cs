@@ -38,17 +38,17 @@ internal static class V2MediaTypes
             return format;
         }
 
-        if (!MediaTypeHeaderValue.TryParse(context.Request.ContentType, out var sent)
-            || sent.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))
+        if (!MediaTypeHeaderValue.TryParse(context.Request.ContentType, out var contentType)
+            || contentType.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))
         {
             return EmbeddedFormat.Binary;
         }
 
-        if (!Formats.TryGetValue(sent.MediaType.ToString(), out format))
+        if (!Formats.TryGetValue(contentType.MediaType.ToString(), out format))
         {
             throw new RejectedException(
                 StatusCodes.Status415UnsupportedMediaType,
-                $"The type {sent.MediaType} does not say what the records are. "
+                $"The type {contentType.MediaType} does not say what the records are. "
                     + $"Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
         }
 

@@ -10,20 +10,20 @@ namespace Milena.RestProxy.V2;
 /// <summary>Adds paths with the media types of version 2, and turns failures of the cluster into errors of the API.</summary>
 internal sealed class V2Routes(IEndpointRouteBuilder routes)
 {
-    public void Get(string path, RequestDelegate response) => Map(HttpMethods.Get, path, response);
+    public void Get(string path, RequestDelegate handler) => Map(HttpMethods.Get, path, handler);
 
-    public IEndpointConventionBuilder Post(string path, RequestDelegate response) => Map(HttpMethods.Post, path, response);
+    public IEndpointConventionBuilder Post(string path, RequestDelegate handler) => Map(HttpMethods.Post, path, handler);
 
-    public void Delete(string path, RequestDelegate response) => Map(HttpMethods.Delete, path, response);
+    public void Delete(string path, RequestDelegate handler) => Map(HttpMethods.Delete, path, handler);
 
-    private IEndpointConventionBuilder Map(string method, string path, RequestDelegate response) =>
-        routes.MapMethods(path, [method], context => RespondAsync(context, response)).WithMetadata(V2MediaTypes.All);
+    private IEndpointConventionBuilder Map(string method, string path, RequestDelegate handler) =>
+        routes.MapMethods(path, [method], context => RespondAsync(context, handler)).WithMetadata(V2MediaTypes.All);
 
-    private static async Task RespondAsync(HttpContext context, RequestDelegate response)
+    private static async Task RespondAsync(HttpContext context, RequestDelegate handler)
     {
         try
         {
-            await response(context);
+            await handler(context);
         }
         catch (ClientException e)
         {
@@ -49,10 +49,21 @@ internal static class V2Requests
 
     /// <returns>Null if the query string does not have the parameter.</returns>
     /// <exception cref="RejectedException">The parameter is not a number.</exception>
-    public static long? Number(this HttpContext context, string name) =>
-        (string?)context.Request.Query[name] is not { Length: > 0 } text ? null
-        : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new RejectedException(StatusCodes.Status400BadRequest, $"'{text}' is no number for {name}.");
+    public static long? Number(this HttpContext context, string name)
+    {
+        string? text = context.Request.Query[name];
+        if (string.IsNullOrEmpty(text))
+        {
+            return null;
+        }
+
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new RejectedException(StatusCodes.Status400BadRequest, $"'{text}' is no number for {name}.");
+        }
+
+        return number;
+    }
 
     /// <returns>Null where the request has no body.</returns>
     /// <exception cref="RejectedException">The body is no JSON.</exception>

@@ -39,16 +39,28 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     public string? Query(string name) => Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
 
     /// <exception cref="RejectedException">It is neither true nor false.</exception>
-    public bool Flag(string name) => Query(name) switch
+    public bool Flag(string name)
     {
-        null or "" => false,
-        var text => bool.TryParse(text, out var flag) ? flag : throw V3Errors.BadRequest($"{name}={text} is neither true nor false."),
-    };
+        var text = Query(name);
+        if (string.IsNullOrEmpty(text))
+        {
+            return false;
+        }
+
+        if (!bool.TryParse(text, out var flag))
+        {
+            throw V3Errors.BadRequest($"{name}={text} is neither true nor false.");
+        }
+
+        return flag;
+    }
 
     /// <exception cref="RejectedException">There is no body, or it has another shape.</exception>
     public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type)
     {
-        if (Http.Request is { ContentLength: null or 0 } and { Headers.TransferEncoding.Count: 0, Protocol: "HTTP/1.1" })
+        // HTTP/2 may send a body without either header.
+        var announcesNoBody = Http.Request is { ContentLength: null or 0, Headers.TransferEncoding.Count: 0 };
+        if (announcesNoBody && Http.Request.Protocol == "HTTP/1.1")
         {
             throw V3Errors.Payload("The request's body is empty.");
         }

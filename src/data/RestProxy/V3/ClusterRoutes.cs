@@ -16,38 +16,38 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
     /// <summary>Cached, because it never changes.</summary>
     private string? _clusterId;
 
-    public void Get(string path, Func<ClusterRequest, Task> response, RouteDoc doc) => Map(HttpMethods.Get, path, response, doc);
+    public void Get(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Get, path, handler, doc);
 
-    public IEndpointConventionBuilder Post(string path, Func<ClusterRequest, Task> response, RouteDoc doc) =>
-        Map(HttpMethods.Post, path, response, doc);
+    public IEndpointConventionBuilder Post(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        Map(HttpMethods.Post, path, handler, doc);
 
-    public void Put(string path, Func<ClusterRequest, Task> response, RouteDoc doc) => Map(HttpMethods.Put, path, response, doc);
+    public void Put(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Put, path, handler, doc);
 
-    public void Patch(string path, Func<ClusterRequest, Task> response, RouteDoc doc) => Map(HttpMethods.Patch, path, response, doc);
+    public void Patch(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Patch, path, handler, doc);
 
-    public void Delete(string path, Func<ClusterRequest, Task> response, RouteDoc doc) => Map(HttpMethods.Delete, path, response, doc);
+    public void Delete(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Delete, path, handler, doc);
 
     /// <summary>Maps the route that lists all clusters. A proxy has exactly one.</summary>
-    public void GetClusters(Func<ClusterRequest, Task> response, RouteDoc doc) =>
-        routes.MapMethods(Clusters, [HttpMethods.Get], context => RespondAsync(context, response)).WithMetadata(doc);
+    public void GetClusters(Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        routes.MapMethods(Clusters, [HttpMethods.Get], context => RespondAsync(context, handler)).WithMetadata(doc);
 
     /// <param name="path">Below the cluster; empty for the cluster itself.</param>
-    public IEndpointConventionBuilder Map(string method, string path, Func<ClusterRequest, Task> response, RouteDoc doc) =>
-        routes.MapMethods($"{Clusters}/{{{ClusterId}}}{path}", [method], context => RespondAsync(context, response)).WithMetadata(doc);
+    public IEndpointConventionBuilder Map(string method, string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        routes.MapMethods($"{Clusters}/{{{ClusterId}}}{path}", [method], context => RespondAsync(context, handler)).WithMetadata(doc);
 
-    private async Task RespondAsync(HttpContext context, Func<ClusterRequest, Task> response)
+    private async Task RespondAsync(HttpContext context, Func<ClusterRequest, Task> handler)
     {
         try
         {
             var client = await upstream.ClientAsync(context);
             _clusterId ??= (await client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted)).Id;
             var id = _clusterId ?? "";
-            if (context.PathValue(ClusterId) is { } wanted && wanted != id)
+            if (context.PathValue(ClusterId) is { } requestedId && requestedId != id)
             {
-                throw V3Errors.NotFound($"This proxy serves the cluster '{id}', and not '{wanted}'.");
+                throw V3Errors.NotFound($"This proxy serves the cluster '{id}', and not '{requestedId}'.");
             }
 
-            await response(new ClusterRequest(context, client, id));
+            await handler(new ClusterRequest(context, client, id));
         }
         catch (ClientException e)
         {

@@ -34,11 +34,20 @@ internal static class V3Errors
         ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => 413,
         ErrorCode.ThrottlingQuotaExceeded => 42901,
         ErrorCode.BrokerNotAvailable => 50302,
-        ErrorCode.InvalidReplicationFactor or ErrorCode.InvalidReplicaAssignment or ErrorCode.InvalidPartitions or ErrorCode.InvalidRequest
+        ErrorCode.InvalidReplicationFactor
+            or ErrorCode.InvalidReplicaAssignment
+            or ErrorCode.InvalidPartitions
+            or ErrorCode.InvalidRequest
             or ErrorCode.InvalidConfig
-            or ErrorCode.InvalidTopicException or ErrorCode.InvalidTimestamp or ErrorCode.InvalidRecord or ErrorCode.InvalidGroupId
+            or ErrorCode.InvalidTopicException
+            or ErrorCode.InvalidTimestamp
+            or ErrorCode.InvalidRecord
+            or ErrorCode.InvalidGroupId
             or ErrorCode.TopicAlreadyExists
-            or ErrorCode.TopicDeletionDisabled or ErrorCode.PolicyViolation or ErrorCode.SecurityDisabled or ErrorCode.UnsupportedVersion
+            or ErrorCode.TopicDeletionDisabled
+            or ErrorCode.PolicyViolation
+            or ErrorCode.SecurityDisabled
+            or ErrorCode.UnsupportedVersion
             or ErrorCode.UnknownServerError => BadRequestCode,
         _ => new ClientException(code, "").IsRetriable ? 50003 : 50002,
     };

@@ -10,7 +10,7 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>The JSON of version 3: names in small letters with underscores.</summary>
+/// <summary>The JSON of version 3, whose names are in snake case.</summary>
 [JsonSerializable(typeof(Collection<ClusterData>))]
 [JsonSerializable(typeof(Collection<BrokerData>))]
 [JsonSerializable(typeof(Collection<TopicData>))]

@@ -4,7 +4,7 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>Shows, creates and deletes permissions. A cluster without an authorizer responds to each call with an error.</summary>
+/// <summary>Lists, creates and deletes ACLs. A cluster without an authorizer responds to each call with an error.</summary>
 internal static class AclEndpoints
 {
     private static readonly QueryParameter ResourceType = new(
@@ -19,32 +19,23 @@ internal static class AclEndpoints
     public static void Map(ClusterRoutes routes)
     {
         QueryParameter[] filter = [ResourceType, ResourceName, PatternType, Principal, Host, Operation, Permission];
+        QueryParameter[] requiredToDelete = [ResourceType, PatternType, Operation, Permission];
         routes.Get("/acls", List, new RouteDoc("The permissions that a filter matches.") { Response = typeof(Collection<AclData>), Query = filter });
         routes.Post("/acls", Create, new RouteDoc("Creates a permission.") { Body = typeof(CreateAclRequest), Status = 201 });
         routes.Post("/acls:batch", CreateSeveral, new RouteDoc("Creates permissions.") { Body = typeof(CreateAclsRequest), Status = 204 });
         routes.Delete("/acls", Delete, new RouteDoc("Deletes the permissions that a filter matches.")
         {
             Response = typeof(DeletedAcls),
-            Query =
-            [
-                .. filter.Select(parameter =>
-                    parameter with
-                    {
-                        IsRequired = parameter == ResourceType || parameter == PatternType || parameter == Operation || parameter == Permission
-                    })
-            ],
+            Query = [.. filter.Select(parameter => parameter with { IsRequired = requiredToDelete.Contains(parameter) })],
         });
     }
 
     private static async Task List(ClusterRequest request)
     {
-        var rules = await request.Admin.DescribeAclsAsync(FilterOf(request, isWhole: false), request.Cancellation);
-        await request.RespondAsync(
-            Collection<AclData>.Of(
-                AclData.Name,
-                new Place($"{request.Cluster.Url}/acls{request.Http.Request.QueryString}", ""),
-                rules.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))),
-            V3Json.Relaxed.CollectionAclData);
+        var rules = await request.Admin.DescribeAclsAsync(FilterOf(request, isStrict: false), request.Cancellation);
+        var place = new Place($"{request.Cluster.Url}/acls{request.Http.Request.QueryString}", "");
+        var acls = rules.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule));
+        await request.RespondAsync(Collection<AclData>.Of(AclData.Name, place, acls), V3Json.Relaxed.CollectionAclData);
     }
 
     private static async Task Create(ClusterRequest request)
@@ -70,30 +61,39 @@ internal static class AclEndpoints
 
     private static async Task Delete(ClusterRequest request)
     {
-        var filter = FilterOf(request, isWhole: true);
-        var deleted = (await request.Admin.DeleteAclsAsync([filter], request.Cancellation))[filter];
-        await request.RespondAsync(
-            new DeletedAcls([.. deleted.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))]), V3Json.Relaxed.DeletedAcls);
+        var filter = FilterOf(request, isStrict: true);
+        var results = await request.Admin.DeleteAclsAsync([filter], request.Cancellation);
+        var deleted = results[filter].Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule));
+        await request.RespondAsync(new DeletedAcls([.. deleted]), V3Json.Relaxed.DeletedAcls);
     }
 
-    /// <param name="isWhole">
+    /// <param name="isStrict">
     /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete everything.
     /// </param>
-    private static AclFilter FilterOf(ClusterRequest request, bool isWhole)
+    private static AclFilter FilterOf(ClusterRequest request, bool isStrict)
     {
         return new AclFilter(
-            Read(ResourceType, AclResourceType.Any),
-            TextOf(ResourceName),
-            TextOf(Principal),
-            Read(Operation, AclOperation.Any),
-            Read(Permission, AclPermission.Any),
-            Read(PatternType, AclPattern.Any),
-            TextOf(Host));
+            ReadEnum(ResourceType, AclResourceType.Any),
+            ReadText(ResourceName),
+            ReadText(Principal),
+            ReadEnum(Operation, AclOperation.Any),
+            ReadEnum(Permission, AclPermission.Any),
+            ReadEnum(PatternType, AclPattern.Any),
+            ReadText(Host));
 
-        string? TextOf(QueryParameter parameter) => request.Query(parameter.Name) is { Length: > 0 } text ? text : null;
+        string? ReadText(QueryParameter parameter) => request.Query(parameter.Name) is { Length: > 0 } text ? text : null;
 
-        T Read<T>(QueryParameter parameter, T any)
-            where T : struct, Enum => TextOf(parameter) is null && !isWhole ? any : Parse<T>(parameter.Name, TextOf(parameter));
+        T ReadEnum<T>(QueryParameter parameter, T any)
+            where T : struct, Enum
+        {
+            var text = ReadText(parameter);
+            if (text is null && !isStrict)
+            {
+                return any;
+            }
+
+            return Parse<T>(parameter.Name, text);
+        }
     }
 
     private static AclRule ToRule(CreateAclRequest? body)
@@ -124,10 +124,15 @@ internal static class AclEndpoints
     }
 
     private static T Parse<T>(string name, string? text)
-        where T : struct, Enum =>
-        text is { Length: > 0 } && Names.TryParse<T>(text, out var value)
-            ? value
-            : throw V3Errors.BadRequest(
-                $"{name} is {(string.IsNullOrEmpty(text) ? "missing" : $"'{text}'")}. "
-                    + $"It is one of {string.Join(", ", Enum.GetValues<T>().Select(item => Names.Of(item)))}.");
+        where T : struct, Enum
+    {
+        if (text is { Length: > 0 } && Names.TryParse<T>(text, out var value))
+        {
+            return value;
+        }
+
+        var actual = string.IsNullOrEmpty(text) ? "missing" : $"'{text}'";
+        var allowed = string.Join(", ", Enum.GetValues<T>().Select(item => Names.Of(item)));
+        throw V3Errors.BadRequest($"{name} is {actual}. It is one of {allowed}.");
+    }
 }

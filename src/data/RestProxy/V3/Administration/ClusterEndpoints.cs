@@ -16,15 +16,17 @@ internal static class ClusterEndpoints
 
     private static async Task ListClusters(ClusterRequest request)
     {
-        var cluster = ClusterData.Of(request.Cluster, await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation));
-        await request.RespondAsync(
-            Collection<ClusterData>.Of(ClusterData.Name, Place.Clusters(request.Http.Request), [cluster]), V3Json.Relaxed.CollectionClusterData);
+        var description = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
+        var cluster = ClusterData.Of(request.Cluster, description);
+        var clusters = Collection<ClusterData>.Of(ClusterData.Name, Place.Clusters(request.Http.Request), [cluster]);
+        await request.RespondAsync(clusters, V3Json.Relaxed.CollectionClusterData);
     }
 
-    private static async Task GetCluster(ClusterRequest request) =>
-        await request.RespondAsync(
-            ClusterData.Of(request.Cluster, await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation)),
-            V3Json.Relaxed.ClusterData);
+    private static async Task GetCluster(ClusterRequest request)
+    {
+        var description = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
+        await request.RespondAsync(ClusterData.Of(request.Cluster, description), V3Json.Relaxed.ClusterData);
+    }
 
     private static async Task ListBrokers(ClusterRequest request)
     {

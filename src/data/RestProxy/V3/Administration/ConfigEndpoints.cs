@@ -9,9 +9,9 @@ internal static class ConfigEndpoints
 {
     public static void Map(ClusterRoutes routes)
     {
-        Map(routes, "/topics/{topic_name}/configs", "a topic", request => ConfigOwner.Topic(request, request.Topic));
-        Map(routes, "/brokers/{broker_id}/configs", "a broker", request => ConfigOwner.Broker(request, request.Number("broker_id")));
-        Map(routes, "/broker-configs", "all brokers", ConfigOwner.AllBrokers);
+        MapOwnerRoutes(routes, "/topics/{topic_name}/configs", "a topic", request => ConfigOwner.Topic(request, request.Topic));
+        MapOwnerRoutes(routes, "/brokers/{broker_id}/configs", "a broker", request => ConfigOwner.Broker(request, request.Number("broker_id")));
+        MapOwnerRoutes(routes, "/broker-configs", "all brokers", ConfigOwner.AllBrokers);
         routes.Get("/topics/-/configs", ListOfAllTopics, new RouteDoc("The settings of all topics.") { Response = typeof(Collection<ConfigData>) });
         routes.Get("/brokers/-/configs", ListOfEachBroker,
             new RouteDoc("The settings of each broker.") { Response = typeof(Collection<ConfigData>) });
@@ -22,26 +22,26 @@ internal static class ConfigEndpoints
         });
     }
 
-    private static void Map(ClusterRoutes routes, string path, string owner, Func<ClusterRequest, ConfigOwner> find)
+    private static void MapOwnerRoutes(ClusterRoutes routes, string path, string owner, Func<ClusterRequest, ConfigOwner> getOwner)
     {
         routes.Get(
             path,
-            request => ListAsync(request, find(request)),
+            request => ListAsync(request, getOwner(request)),
             new RouteDoc($"The settings of {owner}.") { Response = typeof(Collection<ConfigData>) });
         routes.Post(
             $"{path}:alter",
-            request => AlterAsync(request, find(request)),
+            request => AlterAsync(request, getOwner(request)),
             new RouteDoc($"Changes settings of {owner}: all of them, or none.") { Body = typeof(AlterConfigsRequest), Status = 204 });
         routes.Get(
-            $"{path}/{{name}}", request => GetAsync(request, find(request)),
+            $"{path}/{{name}}", request => GetAsync(request, getOwner(request)),
             new RouteDoc($"A setting of {owner}.") { Response = typeof(ConfigData) });
         routes.Put(
             $"{path}/{{name}}",
-            request => SetAsync(request, find(request)),
+            request => SetAsync(request, getOwner(request)),
             new RouteDoc($"Changes a setting of {owner}.") { Body = typeof(UpdateConfigRequest), Status = 204 });
         routes.Delete(
             $"{path}/{{name}}",
-            request => ChangeAsync(request, find(request), [ConfigChange.Reset(request.Text("name"))]),
+            request => ChangeAsync(request, getOwner(request), [ConfigChange.Reset(request.Text("name"))]),
             new RouteDoc($"Gives a setting of {owner} its default again.") { Status = 204 });
     }
 
@@ -54,22 +54,23 @@ internal static class ConfigEndpoints
     private static async Task GetAsync(ClusterRequest request, ConfigOwner owner)
     {
         var name = request.Text("name");
-        var found = (await request.Admin.DescribeConfigsAsync(
-            [owner.Resource], [name], includeSynonyms: true, cancellation: request.Cancellation))[owner.Resource];
-        await request.RespondAsync(
-            found.TryGetValue(name, out var config) ? owner.ToData(config) : throw NotFound(owner, name), V3Json.Relaxed.ConfigData);
+        var configsByResource = await request.Admin.DescribeConfigsAsync(
+            [owner.Resource], [name], includeSynonyms: true, cancellation: request.Cancellation);
+        if (!configsByResource[owner.Resource].TryGetValue(name, out var config))
+        {
+            throw NotFound(owner, name);
+        }
+
+        await request.RespondAsync(owner.ToData(config), V3Json.Relaxed.ConfigData);
     }
 
     private static async Task SetAsync(ClusterRequest request, ConfigOwner owner)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.UpdateConfigRequest);
-        await ChangeAsync(
-            request,
-            owner,
-            [
-                ConfigChange.Set(
-                    request.Text("name"), body.Value ?? throw V3Errors.Payload("The value is missing. To return to the default, send DELETE."))
-            ]);
+        var name = request.Text("name");
+        var value = body.Value
+            ?? throw V3Errors.Payload("The value is missing. To return to the default, send DELETE.");
+        await ChangeAsync(request, owner, [ConfigChange.Set(name, value)]);
     }
 
     private static async Task AlterAsync(ClusterRequest request, ConfigOwner owner)
@@ -81,9 +82,9 @@ internal static class ConfigEndpoints
     private static async Task ChangeAsync(
         ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, bool validateOnly = false)
     {
-        var changed = await request.Admin.AlterConfigsAsync(
+        var result = await request.Admin.AlterConfigsAsync(
             new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner.Resource] = changes }, validateOnly, request.Cancellation);
-        if (changed.Errors.TryGetValue(owner.Resource, out var error))
+        if (result.Errors.TryGetValue(owner.Resource, out var error))
         {
             throw await ExplainAsync(request, owner, changes, error);
         }
@@ -99,8 +100,8 @@ internal static class ConfigEndpoints
     {
         if (error.Code == ErrorCode.InvalidConfig && owner.HasAllConfigs)
         {
-            var known = await request.Admin.DescribeConfigsAsync(owner.Resource, request.Cancellation);
-            if (changes.FirstOrDefault(change => !known.ContainsKey(change.Name)) is { } unknown)
+            var configs = await request.Admin.DescribeConfigsAsync(owner.Resource, request.Cancellation);
+            if (changes.FirstOrDefault(change => !configs.ContainsKey(change.Name)) is { } unknown)
             {
                 return NotFound(owner, unknown.Name);
             }
@@ -134,10 +135,14 @@ internal static class ConfigEndpoints
             throw V3Errors.Payload("The data is a list of topics, each with its topic_name and configs.");
         }
 
-        var changes = entries.GroupBy(entry => ConfigResource.Topic(entry.TopicName!))
-            .ToDictionary(topic => topic.Key, IReadOnlyCollection<ConfigChange> (topic) => [.. topic.SelectMany(entry => ToChanges(entry.Configs))]);
-        var changed = await request.Admin.AlterConfigsAsync(changes, body.ValidateOnly ?? false, request.Cancellation);
-        var failures = changed.Errors.Select(
+        var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
+        foreach (var topicEntries in entries.GroupBy(entry => ConfigResource.Topic(entry.TopicName!)))
+        {
+            changes[topicEntries.Key] = [.. topicEntries.SelectMany(entry => ToChanges(entry.Configs))];
+        }
+
+        var result = await request.Admin.AlterConfigsAsync(changes, body.ValidateOnly ?? false, request.Cancellation);
+        var failures = result.Errors.Select(
             error => new AlterTopicConfigsFailure(error.Key.Name, V3Errors.Of(error.Value).ErrorCode, error.Value.Message));
         await request.RespondAsync(new AlterTopicsConfigsResponse([.. failures]), V3Json.Relaxed.AlterTopicsConfigsResponse);
     }
@@ -149,9 +154,9 @@ internal static class ConfigEndpoints
             return [];
         }
 
-        var found = await request.Admin.DescribeConfigsAsync(
+        var configsByResource = await request.Admin.DescribeConfigsAsync(
             owners.Select(owner => owner.Resource), includeSynonyms: true, cancellation: request.Cancellation);
-        return owners.SelectMany(owner => found[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal).Select(owner.ToData));
+        return owners.SelectMany(owner => configsByResource[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal).Select(owner.ToData));
     }
 
     private static IReadOnlyCollection<ConfigChange> ToChanges(IReadOnlyList<AlterConfigEntry>? entries)

@@ -47,40 +47,41 @@ internal static class GroupEndpoints
         var ids = (await request.Admin.ListGroupsAsync(cancellation: request.Cancellation))
             .Where(group => group.ProtocolType is "consumer" or "")
             .Select(group => group.Id);
-        var found = await request.Admin.DescribeGroupsAsync(ids, cancellation: request.Cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.GroupIdNotFound) is { } error)
+        var descriptions = await request.Admin.DescribeGroupsAsync(ids, cancellation: request.Cancellation);
+        if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.GroupIdNotFound) is { } error)
         {
             throw error;
         }
 
-        var groups = found.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal)
+        var groups = descriptions.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal)
             .Select(group => ConsumerGroupData.Of(request.Cluster, request.ClusterId, group));
         await request.RespondAsync(
             Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.Part("consumer-groups"), groups),
             V3Json.Relaxed.CollectionConsumerGroupData);
     }
 
-    private static async Task Get(ClusterRequest request) =>
-        await request.RespondAsync(
-            ConsumerGroupData.Of(request.Cluster, request.ClusterId, await FindAsync(request)), V3Json.Relaxed.ConsumerGroupData);
+    private static async Task Get(ClusterRequest request)
+    {
+        var group = await FindAsync(request);
+        var data = ConsumerGroupData.Of(request.Cluster, request.ClusterId, group);
+        await request.RespondAsync(data, V3Json.Relaxed.ConsumerGroupData);
+    }
 
     private static async Task ListConsumers(ClusterRequest request)
     {
         var group = await FindAsync(request);
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
-        await request.RespondAsync(
-            Collection<ConsumerData>.Of(
-                ConsumerData.Name,
-                place.Part("consumers"),
-                group.Members.Select(member => ConsumerData.Of(place, request.ClusterId, group.Id, member))),
-            V3Json.Relaxed.CollectionConsumerData);
+        var consumers = group.Members.Select(member => ConsumerData.Of(place, request.ClusterId, group.Id, member));
+        var collection = Collection<ConsumerData>.Of(ConsumerData.Name, place.Part("consumers"), consumers);
+        await request.RespondAsync(collection, V3Json.Relaxed.CollectionConsumerData);
     }
 
     private static async Task GetConsumer(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        await request.RespondAsync(
-            ConsumerData.Of(ConsumerGroupData.PlaceOf(request.Cluster, group.Id), request.ClusterId, group.Id, member), V3Json.Relaxed.ConsumerData);
+        var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
+        var consumer = ConsumerData.Of(place, request.ClusterId, group.Id, member);
+        await request.RespondAsync(consumer, V3Json.Relaxed.ConsumerData);
     }
 
     private static async Task ListAssignments(ClusterRequest request)
@@ -100,11 +101,13 @@ internal static class GroupEndpoints
     {
         var (group, member) = await FindMemberAsync(request);
         var partition = new TopicPartition(request.Topic, request.Number("partition_id"));
-        await request.RespondAsync(
-            member.Partitions.Contains(partition)
-                ? ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition)
-                : throw V3Errors.NotFound($"Consumer {member.Id} does not read {partition}."),
-            V3Json.Relaxed.ConsumerAssignmentData);
+        if (!member.Partitions.Contains(partition))
+        {
+            throw V3Errors.NotFound($"Consumer {member.Id} does not read {partition}.");
+        }
+
+        var assignment = ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition);
+        await request.RespondAsync(assignment, V3Json.Relaxed.ConsumerAssignmentData);
     }
 
     private static async Task<(GroupDescription Group, MemberDescription Member)> FindMemberAsync(ClusterRequest request)

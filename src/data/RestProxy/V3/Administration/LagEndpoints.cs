@@ -7,16 +7,16 @@ namespace Milena.RestProxy.V3.Administration;
 /// <summary>Shows how far consumer groups are behind.</summary>
 internal static class LagEndpoints
 {
-    public static void Map(ClusterRoutes routes, string group)
+    public static void Map(ClusterRoutes routes, string groupPath)
     {
         routes.Get(
-            $"{group}/lags", List, new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
+            $"{groupPath}/lags", List, new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
         routes.Get(
-            $"{group}/lags/{{topic_name}}/partitions/{{partition_id}}",
+            $"{groupPath}/lags/{{topic_name}}/partitions/{{partition_id}}",
             Get,
             new RouteDoc("The lag of a group in a partition.") { Response = typeof(ConsumerLagData) });
         routes.Get(
-            $"{group}/lag-summary",
+            $"{groupPath}/lag-summary",
             Summarize,
             new RouteDoc("The total lag of a group, and its partition with the highest lag.") { Response = typeof(ConsumerGroupLagSummaryData) });
     }
@@ -33,10 +33,9 @@ internal static class LagEndpoints
     {
         var partition = new TopicPartition(request.Topic, request.Number("partition_id"));
         var (group, lags) = await FindAsync(request);
-        await request.RespondAsync(
-            lags.FirstOrDefault(lag => lag.TopicName == partition.Topic && lag.PartitionId == partition.Partition)
-                ?? throw V3Errors.NotFound($"Group {group} has committed no offset of {partition}."),
-            V3Json.Relaxed.ConsumerLagData);
+        var lag = lags.FirstOrDefault(lag => lag.TopicName == partition.Topic && lag.PartitionId == partition.Partition)
+            ?? throw V3Errors.NotFound($"Group {group} has committed no offset of {partition}.");
+        await request.RespondAsync(lag, V3Json.Relaxed.ConsumerLagData);
     }
 
     private static async Task Summarize(ClusterRequest request)
@@ -44,6 +43,7 @@ internal static class LagEndpoints
         var (group, lags) = await FindAsync(request);
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group);
         var max = lags.MaxBy(lag => lag.Lag)!;
+        var consumerLink = max.ConsumerId.Length == 0 ? null : place.One("consumers", "consumer", max.ConsumerId).Link;
         await request.RespondAsync(
             new ConsumerGroupLagSummaryData(
                 "KafkaConsumerGroupLagSummary",
@@ -57,7 +57,7 @@ internal static class LagEndpoints
                 max.PartitionId,
                 max.Lag,
                 lags.Sum(lag => lag.Lag),
-                max.ConsumerId.Length == 0 ? null : place.One("consumers", "consumer", max.ConsumerId).Link,
+                consumerLink,
                 request.Cluster.One("topics", "topic", max.TopicName).One("partitions", "partition", max.PartitionId).Link),
             V3Json.Relaxed.ConsumerGroupLagSummaryData);
     }
@@ -67,44 +67,66 @@ internal static class LagEndpoints
     {
         var group = await GroupEndpoints.FindAsync(request);
         var committed = await request.Admin.ListGroupOffsetsAsync(group.Id, request.Cancellation);
-        // Partitions of topics that were deleted after the commit have no end offset.
-        var ends = committed.Count == 0
-            ? null
-            : await request.Admin.ListOffsetsAsync(
-                committed.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: request.Cancellation);
-        if (ends is not { Values.Count: > 0 })
+        if (committed.Count == 0)
         {
-            throw V3Errors.NotFound("The group has committed no offsets, so it has no lag.");
+            throw CreateNoOffsetsError();
+        }
+
+        // Partitions of topics that were deleted after the commit have no end offset.
+        var specs = committed.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var ends = await request.Admin.ListOffsetsAsync(specs, cancellation: request.Cancellation);
+        if (ends.Values.Count == 0)
+        {
+            throw CreateNoOffsetsError();
         }
 
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
-        var readers = group.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
-            .GroupBy(entry => entry.partition)
-            .ToDictionary(grouping => grouping.Key, grouping => grouping.First().member);
-        return (group.Id,
-        [
-            .. ends.Values.Where(end => end.Value.Offset is not null)
-                .OrderBy(end => end.Key.Topic, StringComparer.Ordinal)
-                .ThenBy(end => end.Key.Partition)
-                .Select(end =>
+        var owners = GetPartitionOwners(group);
+        var sortedEnds = ends.Values
+            .OrderBy(end => end.Key.Topic, StringComparer.Ordinal)
+            .ThenBy(end => end.Key.Partition);
+        var lags = new List<ConsumerLagData>();
+        foreach (var (partition, end) in sortedEnds)
+        {
+            if (end.Offset is not { } endOffset)
             {
-                var partition = end.Key;
-                var offset = committed[end.Key].Offset;
-                var reader = readers.GetValueOrDefault(end.Key);
-                return new ConsumerLagData(
-                    ConsumerLagData.Name,
-                    ConsumerLagData.PlaceOf(place, partition).Metadata,
-                    request.ClusterId,
-                    group.Id,
-                    partition.Topic,
-                    partition.Partition,
-                    reader?.Id ?? "",
-                    reader?.InstanceId,
-                    reader?.ClientId ?? "",
-                    offset,
-                    end.Value.Offset!.Value,
-                    Math.Max(0, end.Value.Offset.Value - offset));
-            }),
-        ]);
+                continue;
+            }
+
+            var committedOffset = committed[partition].Offset;
+            var owner = owners.GetValueOrDefault(partition);
+            lags.Add(new ConsumerLagData(
+                ConsumerLagData.Name,
+                ConsumerLagData.PlaceOf(place, partition).Metadata,
+                request.ClusterId,
+                group.Id,
+                partition.Topic,
+                partition.Partition,
+                owner?.Id ?? "",
+                owner?.InstanceId,
+                owner?.ClientId ?? "",
+                committedOffset,
+                endOffset,
+                Math.Max(0, endOffset - committedOffset)));
+        }
+
+        return (group.Id, lags);
     }
+
+    private static Dictionary<TopicPartition, MemberDescription> GetPartitionOwners(GroupDescription group)
+    {
+        var owners = new Dictionary<TopicPartition, MemberDescription>();
+        foreach (var member in group.Members)
+        {
+            foreach (var partition in member.Partitions)
+            {
+                owners.TryAdd(partition, member);
+            }
+        }
+
+        return owners;
+    }
+
+    private static RejectedException CreateNoOffsetsError() =>
+        V3Errors.NotFound("The group has committed no offsets, so it has no lag.");
 }

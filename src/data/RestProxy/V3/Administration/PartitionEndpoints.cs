@@ -4,7 +4,7 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>Shows partitions, their offsets and replicas, and the moves of replicas that are under way.</summary>
+/// <summary>Shows partitions, their offsets and replicas, and ongoing reassignments.</summary>
 internal static class PartitionEndpoints
 {
     private const string Partitions = "/topics/{topic_name}/partitions";
@@ -58,7 +58,8 @@ internal static class PartitionEndpoints
     private static async Task Get(ClusterRequest request)
     {
         var place = request.Cluster.One("topics", "topic", request.Topic);
-        await request.RespondAsync(PartitionData.Of(place, request.ClusterId, request.Topic, await FindAsync(request)), V3Json.Relaxed.PartitionData);
+        var partition = PartitionData.Of(place, request.ClusterId, request.Topic, await FindAsync(request));
+        await request.RespondAsync(partition, V3Json.Relaxed.PartitionData);
     }
 
     private static async Task GetOffsets(ClusterRequest request)
@@ -69,9 +70,9 @@ internal static class PartitionEndpoints
         }
 
         var partition = new TopicPartition(request.Topic, (await FindAsync(request)).Partition);
-        var first = await request.Admin.ListOffsetsAsync(
+        var startOffsets = await request.Admin.ListOffsetsAsync(
             new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: request.Cancellation);
-        var next = await request.Admin.ListOffsetsAsync(
+        var endOffsets = await request.Admin.ListOffsetsAsync(
             new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest }, cancellation: request.Cancellation);
         var place = request.Cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition).Part("offset");
         await request.RespondAsync(
@@ -81,8 +82,8 @@ internal static class PartitionEndpoints
                 request.ClusterId,
                 partition.Topic,
                 partition.Partition,
-                first[partition].Offset,
-                next[partition].Offset),
+                startOffsets[partition].Offset,
+                endOffsets[partition].Offset),
             V3Json.Relaxed.PartitionWithOffsetsData);
     }
 
@@ -100,11 +101,13 @@ internal static class PartitionEndpoints
     {
         var partition = await FindAsync(request);
         var broker = request.Number("broker_id");
-        await request.RespondAsync(
-            partition.Replicas.Contains(broker)
-                ? ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)
-                : throw V3Errors.NotFound($"Broker {broker} has no replica of {request.Topic}-{partition.Partition}."),
-            V3Json.Relaxed.ReplicaData);
+        if (!partition.Replicas.Contains(broker))
+        {
+            throw V3Errors.NotFound($"Broker {broker} has no replica of {request.Topic}-{partition.Partition}.");
+        }
+
+        var replica = ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker);
+        await request.RespondAsync(replica, V3Json.Relaxed.ReplicaData);
     }
 
     private static async Task ListReplicasOfBroker(ClusterRequest request)
@@ -117,10 +120,11 @@ internal static class PartitionEndpoints
         }
 
         var topics = await TopicEndpoints.DescribeAllAsync(request, includeInternal: true);
-        await RespondAsync(
-            request, request.Cluster.One("brokers", "broker", broker).Part("partition-replicas"), topics.SelectMany(topic => topic.Partitions
-                .Where(partition => partition.Replicas.Contains(broker))
-                .Select(partition => ReplicaData.Of(request.Cluster, request.ClusterId, topic.Name, partition, broker))));
+        var place = request.Cluster.One("brokers", "broker", broker).Part("partition-replicas");
+        var replicas = topics.SelectMany(topic => topic.Partitions
+            .Where(partition => partition.Replicas.Contains(broker))
+            .Select(partition => ReplicaData.Of(request.Cluster, request.ClusterId, topic.Name, partition, broker)));
+        await RespondAsync(request, place, replicas);
     }
 
     private static Task ListReassignments(ClusterRequest request) =>
@@ -138,12 +142,14 @@ internal static class PartitionEndpoints
     private static async Task GetReassignment(ClusterRequest request)
     {
         var partition = new TopicPartition(request.Topic, (await FindAsync(request)).Partition);
-        var found = await request.Admin.ListReassignmentsAsync([partition], request.Cancellation);
-        await request.RespondAsync(
-            found.TryGetValue(partition, out var reassignment)
-                ? ReassignmentData.Of(request.Cluster, request.ClusterId, partition, reassignment)
-                : throw V3Errors.NotFound($"No replica of {partition} is being moved."),
-            V3Json.Relaxed.ReassignmentData);
+        var reassignments = await request.Admin.ListReassignmentsAsync([partition], request.Cancellation);
+        if (!reassignments.TryGetValue(partition, out var reassignment))
+        {
+            throw V3Errors.NotFound($"No replica of {partition} is being moved.");
+        }
+
+        var data = ReassignmentData.Of(request.Cluster, request.ClusterId, partition, reassignment);
+        await request.RespondAsync(data, V3Json.Relaxed.ReassignmentData);
     }
 
     private static async Task<PartitionDescription> FindAsync(ClusterRequest request)
@@ -158,12 +164,12 @@ internal static class PartitionEndpoints
 
     private static async Task WriteReassignmentsAsync(ClusterRequest request, Place place, IReadOnlyCollection<TopicPartition>? partitions)
     {
-        var found = (await request.Admin.ListReassignmentsAsync(partitions, request.Cancellation))
+        var reassignments = await request.Admin.ListReassignmentsAsync(partitions, request.Cancellation);
+        var entries = reassignments
             .OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal)
-            .ThenBy(pair => pair.Key.Partition);
-        await request.RespondAsync(
-            Collection<ReassignmentData>.Of(
-                ReassignmentData.Name, place, found.Select(pair => ReassignmentData.Of(request.Cluster, request.ClusterId, pair.Key, pair.Value))),
-            V3Json.Relaxed.CollectionReassignmentData);
+            .ThenBy(pair => pair.Key.Partition)
+            .Select(pair => ReassignmentData.Of(request.Cluster, request.ClusterId, pair.Key, pair.Value));
+        var collection = Collection<ReassignmentData>.Of(ReassignmentData.Name, place, entries);
+        await request.RespondAsync(collection, V3Json.Relaxed.CollectionReassignmentData);
     }
 }

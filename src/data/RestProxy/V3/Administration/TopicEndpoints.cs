@@ -71,28 +71,27 @@ internal static class TopicEndpoints
             // If a setting is given twice, the last value is used.
             Configs = body.Configs?.GroupBy(config => config.Name!).ToDictionary(configs => configs.Key, configs => configs.Last().Value!),
         };
-        var isTrial = body.ValidateOnly ?? false;
-        var created = (await request.Admin.CreateTopicsAsync([topic], isTrial, request.Cancellation))[name];
+        var validateOnly = body.ValidateOnly ?? false;
+        var created = (await request.Admin.CreateTopicsAsync([topic], validateOnly, request.Cancellation))[name];
         request.Http.Response.Headers.Location = request.Cluster.One("topics", "topic", name).Url;
-        await request.RespondAsync(
-            TopicData.Of(
-                request.Cluster,
-                request.ClusterId,
-                name,
-                TopicNames.IsInternal(name),
-                Math.Max(0, created.ReplicationFactor),
-                Math.Max(0, created.Partitions)),
-            V3Json.Relaxed.TopicData,
-            isTrial ? StatusCodes.Status200OK : StatusCodes.Status201Created);
+        var data = TopicData.Of(
+            request.Cluster,
+            request.ClusterId,
+            name,
+            TopicNames.IsInternal(name),
+            Math.Max(0, created.ReplicationFactor),
+            Math.Max(0, created.Partitions));
+        var status = validateOnly ? StatusCodes.Status200OK : StatusCodes.Status201Created;
+        await request.RespondAsync(data, V3Json.Relaxed.TopicData, status);
     }
 
     private static async Task Update(ClusterRequest request)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.UpdateTopicRequest);
-        await request.Admin.CreatePartitionsAsync(
-            request.Topic,
-            body.PartitionsCount ?? throw V3Errors.Payload("Give the new number of partitions in the field partitions_count."),
-            request.Cancellation);
+        var topic = request.Topic;
+        var partitionCount = body.PartitionsCount
+            ?? throw V3Errors.Payload("Give the new number of partitions in the field partitions_count.");
+        await request.Admin.CreatePartitionsAsync(topic, partitionCount, request.Cancellation);
         await RespondAsync(request);
     }
 
@@ -108,10 +107,20 @@ internal static class TopicEndpoints
         await request.RespondAsync(TopicData.Of(request.Cluster, request.ClusterId, topic), V3Json.Relaxed.TopicData);
     }
 
-    private static IReadOnlyList<int>[] InOrder(IReadOnlyDictionary<int, IReadOnlyList<int>> assignments) =>
-    [
-        .. Enumerable.Range(0, assignments.Count).Select(partition => assignments.TryGetValue(partition, out var replicas) && replicas is not null
-            ? replicas
-            : throw V3Errors.Payload($"The replicas_assignments are for {assignments.Count} partitions, and lack partition {partition}.")),
-    ];
+    private static IReadOnlyList<int>[] InOrder(IReadOnlyDictionary<int, IReadOnlyList<int>> assignments)
+    {
+        var ordered = new IReadOnlyList<int>[assignments.Count];
+        for (var partition = 0; partition < ordered.Length; partition++)
+        {
+            if (!assignments.TryGetValue(partition, out var replicas) || replicas is null)
+            {
+                throw V3Errors.Payload(
+                    $"The replicas_assignments are for {assignments.Count} partitions, and lack partition {partition}.");
+            }
+
+            ordered[partition] = replicas;
+        }
+
+        return ordered;
+    }
 }

@@ -31,32 +31,37 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     /// <summary>An array ends with the record that takes it beyond this size.</summary>
     private const int MaxArrayBytes = 4 << 20;
 
-    public void Map(ClusterRoutes routes) => routes.Map(HttpMethods.Get, "/topics/{topic_name}/records", ReadAsync, new RouteDoc(
-        $"Reads records. With the header 'Accept: {Events}' as server-sent events without an end, each with an id by which a client goes on; "
-            + "else as an array of those that are there.")
+    public void Map(ClusterRoutes routes)
     {
-        Response = typeof(IReadOnlyList<ConsumedRecordData>),
-        Query = ReadRequest.Parameters,
-    }).WithMetadata(new ServedTypes(Json, Events));
+        var doc = new RouteDoc(
+            $"Reads records. With the header 'Accept: {Events}' as server-sent events without an end, each with an id by which a client goes on; "
+                + "else as an array of those that are there.")
+        {
+            Response = typeof(IReadOnlyList<ConsumedRecordData>),
+            Query = ReadRequest.Parameters,
+        };
+        routes.Map(HttpMethods.Get, "/topics/{topic_name}/records", ReadAsync, doc)
+            .WithMetadata(new ServedTypes(Json, Events));
+    }
 
     private async Task ReadAsync(ClusterRequest request)
     {
         var read = ReadRequest.Of(request);
-        var text = new RecordText(
+        var recordWriter = new RecordText(
             await upstream.CodecsAsync(request.Http), await upstream.SchemasAsync(request.Http), read.KeyFormat, read.ValueFormat);
         var isStream = request.Http.Request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
         await using var source = await RecordSource.OpenAsync(request, read, isStream, upstream.Options.Time);
         if (isStream)
         {
-            await StreamAsync(request, read, source, text);
+            await StreamAsync(request, read, source, recordWriter);
         }
         else
         {
-            await RespondAsync(request, read, source, text);
+            await RespondAsync(request, read, source, recordWriter);
         }
     }
 
-    private static async Task StreamAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText text)
+    private static async Task StreamAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var context = request.Http;
         var cancellation = request.Cancellation;
@@ -67,9 +72,10 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         context.Response.Headers["X-Accel-Buffering"] = "no";
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(
             cancellation, context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
-        var events = new EventStream(context.Response.BodyWriter, source, text);
+        var events = new EventStream(context.Response.BodyWriter, source, recordWriter);
         await events.WriteHeartbeatAsync(cancellation);
-        for (var left = read.Limit ?? long.MaxValue; left > 0;)
+        var remaining = read.Limit ?? long.MaxValue;
+        while (remaining > 0)
         {
             try
             {
@@ -80,8 +86,13 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
                     continue;
                 }
 
-                await events.WriteAsync(records.Count <= left ? records : [.. records.Take((int)left)], cancellation);
-                left -= records.Count;
+                if (records.Count > remaining)
+                {
+                    records = [.. records.Take((int)remaining)];
+                }
+
+                await events.WriteAsync(records, cancellation);
+                remaining -= records.Count;
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
@@ -103,28 +114,38 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         await events.WriteAsync("end", "{}"u8.ToArray(), cancellation);
     }
 
-    /// <summary>Counts the response's buffer, and ends the response early while memory is short.</summary>
-    public static bool IsFull(ArrayBufferWriter<byte> array, MemoryReservation held)
+    /// <summary>Charges the response's buffer to the memory budget.</summary>
+    /// <returns>True if the response must end, because it has reached its size limit or memory is short.</returns>
+    public static bool IsFull(ArrayBufferWriter<byte> array, MemoryReservation reservation)
     {
-        held.Overdraw(array.Capacity - held.Bytes);
-        return array.WrittenCount >= MaxArrayBytes || held.IsBufferFull;
+        reservation.Overdraw(array.Capacity - reservation.Bytes);
+        return array.WrittenCount >= MaxArrayBytes || reservation.IsBufferFull;
     }
 
-    private async Task RespondAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText text)
+    private async Task RespondAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var time = upstream.Options.Time;
-        var opened = time.GetTimestamp();
-        var began = opened;
-        using var held = RequestMemory.Of(request.Http).Budget.Open("The response");
+        var requestStart = time.GetTimestamp();
+        var waitStart = requestStart;
+        using var reservation = RequestMemory.Of(request.Http).Budget.Open("The response");
         var array = new ArrayBufferWriter<byte>();
         array.Write("["u8);
         var count = 0;
         var limit = read.Limit ?? DefaultArrayLimit;
         var timeout = read.Timeout ?? DefaultTimeout;
         var isFull = false;
-        while (count < limit && !isFull && time.GetElapsedTime(began) is var elapsed && elapsed < timeout)
+        var waitsForAssignment = read is { Group: not null, Timeout: null };
+        while (count < limit && !isFull)
         {
-            var isJoining = read is { Group: not null, Timeout: null } && !source.HasPartitions && time.GetElapsedTime(opened) < JoinTimeout;
+            var elapsed = time.GetElapsedTime(waitStart);
+            if (elapsed >= timeout)
+            {
+                break;
+            }
+
+            var isJoining = waitsForAssignment
+                && !source.HasPartitions
+                && time.GetElapsedTime(requestStart) < JoinTimeout;
             foreach (var record in await source.NextAsync(timeout - elapsed, request.Cancellation))
             {
                 if (count == limit || isFull)
@@ -132,14 +153,22 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
                     break;
                 }
 
-                array.Write(count == 0 ? default : ","u8);
-                await text.WriteAsync(record, array, request.Cancellation);
+                if (count > 0)
+                {
+                    array.Write(","u8);
+                }
+
+                await recordWriter.WriteAsync(record, array, request.Cancellation);
                 source.Passed(record);
                 count++;
-                isFull = IsFull(array, held);
+                isFull = IsFull(array, reservation);
             }
 
-            began = isJoining ? time.GetTimestamp() : began;
+            // The time spent joining the group does not count towards the timeout.
+            if (isJoining)
+            {
+                waitStart = time.GetTimestamp();
+            }
         }
 
         array.Write("]"u8);
@@ -155,10 +184,10 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     /// <summary>The same request, beginning where this one ended.</summary>
     private static string NextUrl(ClusterRequest request, RecordSource source)
     {
-        var others = request.Http.Request.Query.Where(parameter => parameter.Key != "from")
+        var otherParameters = request.Http.Request.Query.Where(parameter => parameter.Key != "from")
             .Select(parameter => $"&{parameter.Key}={Uri.EscapeDataString($"{parameter.Value}")}");
         return $"{request.Cluster.One("topics", "topic", request.Topic).Url}/records"
-            + $"?from={Offsets.Format(source.NextOffsets)}{string.Concat(others)}";
+            + $"?from={Offsets.Format(source.NextOffsets)}{string.Concat(otherParameters)}";
     }
 
     private static byte[] ErrorOf(ClientException e)

@@ -58,7 +58,8 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
 
     private async ValueTask FlushAsync(CancellationToken cancellation)
     {
-        if ((await output.FlushAsync(cancellation)).IsCompleted)
+        var result = await output.FlushAsync(cancellation);
+        if (result.IsCompleted)
         {
             throw new OperationCanceledException("The client has gone.");
         }

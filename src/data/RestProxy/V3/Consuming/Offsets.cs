@@ -13,7 +13,12 @@ internal static class Offsets
         var text = new StringBuilder();
         foreach (var (partition, offset) in offsets)
         {
-            text.Append(text.Length == 0 ? "" : ",").Append(CultureInfo.InvariantCulture, $"{partition}:{offset}");
+            if (text.Length > 0)
+            {
+                text.Append(',');
+            }
+
+            text.Append(CultureInfo.InvariantCulture, $"{partition}:{offset}");
         }
 
         return text.ToString();
@@ -26,12 +31,8 @@ internal static class Offsets
         var offsets = new SortedDictionary<int, long>();
         foreach (var range in text.AsSpan().Split(','))
         {
-            var span = text.AsSpan(range);
-            var colon = span.IndexOf(':');
-            if (colon < 0
-                || offsets.Count == MaxPartitions
-                || !int.TryParse(span[..colon], NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-                || !long.TryParse(span[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
+            if (offsets.Count == MaxPartitions
+                || !TryParseEntry(text.AsSpan(range), out var partition, out var offset)
                 || !offsets.TryAdd(partition, offset))
             {
                 throw V3Errors.BadRequest($"{name} is '{text}'. Offsets are written as partition:offset, with commas in between: 0:15,1:7.");
@@ -39,5 +40,15 @@ internal static class Offsets
         }
 
         return offsets;
+    }
+
+    private static bool TryParseEntry(ReadOnlySpan<char> entry, out int partition, out long offset)
+    {
+        partition = 0;
+        offset = 0;
+        var colon = entry.IndexOf(':');
+        return colon >= 0
+            && int.TryParse(entry[..colon], NumberStyles.None, CultureInfo.InvariantCulture, out partition)
+            && long.TryParse(entry[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out offset);
     }
 }

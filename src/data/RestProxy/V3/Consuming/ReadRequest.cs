@@ -51,32 +51,43 @@ internal sealed record ReadRequest(
     {
         RejectUnknown(request, Parameters);
         var read = new ReadRequest(
-            request.Query(GroupName) is { Length: > 0 } group ? group : null,
-            request.Query(Partition) is { Length: > 0 } partitions
-                ? [.. partitions.Split(',').Select(text => (int)Number(Partition, text, int.MaxValue)).Distinct()]
-                : null,
+            GetNonEmptyParameter(request, GroupName),
+            ParsePartitions(request),
             StartPoint.Parse(From, request.Query(From)),
-            request.Http.Request.Headers[LastEventId].ToString() is { Length: > 0 } seen ? Offsets.Parse(LastEventId, seen) : null,
-            request.Query(LimitName) is { Length: > 0 } limit ? Number(LimitName, limit, long.MaxValue) : null,
-            request.Query(TimeoutName) is { Length: > 0 } timeout ? TimeSpan.FromMilliseconds(Number(TimeoutName, timeout, MaxTimeoutMs)) : null,
+            ParseLastEventId(request),
+            ParseOptionalNumber(request, LimitName, long.MaxValue),
+            ParseTimeout(request),
             FormatOf(KeyFormatName, request.Query(KeyFormatName)),
             FormatOf(ValueFormatName, request.Query(ValueFormatName)));
-        return read switch
+        if (read.Group is null)
         {
-            { Group: not null, Partitions: not null } =>
-                throw V3Errors.BadRequest($"A group shares the partitions out itself: give {GroupName} or {Partition}."),
-            { Group: not null } when read.Start != StartPoint.Beginning && read.Start != StartPoint.End =>
-                throw V3Errors.BadRequest($"A new group begins with {From}=beginning or {From}=end, and a known one where it was."),
-            _ => read,
-        };
+            return read;
+        }
+
+        if (read.Partitions is not null)
+        {
+            throw V3Errors.BadRequest($"A group shares the partitions out itself: give {GroupName} or {Partition}.");
+        }
+
+        if (read.Start != StartPoint.Beginning && read.Start != StartPoint.End)
+        {
+            throw V3Errors.BadRequest(
+                $"A new group begins with {From}=beginning or {From}=end, and a known one where it was.");
+        }
+
+        return read;
     }
 
     /// <summary>A misspelt parameter would silently start reading at the wrong place.</summary>
     public static void RejectUnknown(ClusterRequest request, IReadOnlyList<QueryParameter> parameters)
     {
-        if (request.Http.Request.Query.Keys.FirstOrDefault(name => parameters.All(known => known.Name != name)) is { } unknown)
+        foreach (var name in request.Http.Request.Query.Keys)
         {
-            throw V3Errors.BadRequest($"There is no parameter {unknown}. There are {string.Join(", ", parameters.Select(known => known.Name))}.");
+            if (parameters.All(parameter => parameter.Name != name))
+            {
+                var knownNames = string.Join(", ", parameters.Select(parameter => parameter.Name));
+                throw V3Errors.BadRequest($"There is no parameter {name}. There are {knownNames}.");
+            }
         }
     }
 
@@ -90,9 +101,46 @@ internal sealed record ReadRequest(
         return number;
     }
 
-    public static EmbeddedFormat? FormatOf(string name, string? text) =>
-        text is null or "" || text.Equals("auto", StringComparison.OrdinalIgnoreCase)
-        ? null
-        : EmbeddedFormats.Find(text)
+    public static EmbeddedFormat? FormatOf(string name, string? text)
+    {
+        if (string.IsNullOrEmpty(text) || text.Equals("auto", StringComparison.OrdinalIgnoreCase))
+        {
+            return null;
+        }
+
+        return EmbeddedFormats.Find(text)
             ?? throw V3Errors.BadRequest($"{name}={text} is unknown. Use AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
+    }
+
+    private static IReadOnlyCollection<int>? ParsePartitions(ClusterRequest request)
+    {
+        if (GetNonEmptyParameter(request, Partition) is not { } partitions)
+        {
+            return null;
+        }
+
+        return [.. partitions.Split(',').Select(text => (int)Number(Partition, text, int.MaxValue)).Distinct()];
+    }
+
+    private static SortedDictionary<int, long>? ParseLastEventId(ClusterRequest request)
+    {
+        var id = request.Http.Request.Headers[LastEventId].ToString();
+        return id.Length > 0 ? Offsets.Parse(LastEventId, id) : null;
+    }
+
+    private static TimeSpan? ParseTimeout(ClusterRequest request)
+    {
+        if (ParseOptionalNumber(request, TimeoutName, MaxTimeoutMs) is not { } milliseconds)
+        {
+            return null;
+        }
+
+        return TimeSpan.FromMilliseconds(milliseconds);
+    }
+
+    private static long? ParseOptionalNumber(ClusterRequest request, string name, long max) =>
+        GetNonEmptyParameter(request, name) is { } text ? Number(name, text, max) : null;
+
+    private static string? GetNonEmptyParameter(ClusterRequest request, string name) =>
+        request.Query(name) is { Length: > 0 } text ? text : null;
 }

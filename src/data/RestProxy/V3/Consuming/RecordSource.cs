@@ -27,6 +27,8 @@ internal sealed class RecordSource : IAsyncDisposable
 
     /// <summary>How far the client has read partitions that the group may give to it.</summary>
     private readonly Dictionary<int, long> _seen;
+
+    /// <summary>The offsets as of the previous periodic commit, which the next one commits.</summary>
     private Dictionary<int, long> _sent = [];
     private long _committedAt;
     private long _checkedAt;
@@ -43,9 +45,11 @@ internal sealed class RecordSource : IAsyncDisposable
         RequestMemory.Of(request.Http).Reserve(Options.MaxPartitionBytes);
         _seen = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
         // Without a group, an offset out of range belongs to a deleted record, so continue at the earliest one.
-        var reset = read.Group is not null && read.Start == StartPoint.End ? OffsetReset.Latest : OffsetReset.Earliest;
+        var startsAtEnd = read.Group is not null && read.Start == StartPoint.End;
+        var reset = startsAtEnd ? OffsetReset.Latest : OffsetReset.Earliest;
         _consumer = request.Client.CreateConsumer<byte[], byte[]>(read.Group, Options with { OffsetReset = reset });
-        _committedAt = _checkedAt = time.GetTimestamp();
+        _checkedAt = time.GetTimestamp();
+        _committedAt = _checkedAt;
     }
 
     /// <summary>The next offset to read in each partition.</summary>
@@ -68,11 +72,13 @@ internal sealed class RecordSource : IAsyncDisposable
             return member;
         }
 
-        var partitions = read.Partitions ?? [.. topic.Partitions.Select(partition => partition.Partition)];
-        var named = partitions.Concat((read.Seen ?? read.Start.Offsets)?.Keys ?? []);
-        if (named.Except(topic.Partitions.Select(known => known.Partition)).ToList() is [var unknown, ..])
+        var existingPartitions = topic.Partitions.Select(partition => partition.Partition).ToList();
+        var partitions = read.Partitions ?? existingPartitions;
+        var explicitOffsets = read.Seen ?? read.Start.Offsets;
+        var unknownPartitions = partitions.Concat(explicitOffsets?.Keys ?? []).Except(existingPartitions).ToList();
+        if (unknownPartitions.Count > 0)
         {
-            throw V3Errors.PartitionNotFound(unknown);
+            throw V3Errors.PartitionNotFound(unknownPartitions[0]);
         }
 
         var offsets = await FindOffsetsAsync(request, read, partitions);
@@ -86,7 +92,8 @@ internal sealed class RecordSource : IAsyncDisposable
     /// <exception cref="ClientException">The topic, a partition or the group can no longer be read.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        await KeepUpAsync(cancellation);
+        await CommitIfDueAsync(cancellation);
+        await AssignNewPartitionsIfDueAsync(cancellation);
         using var timer = new CancellationTokenSource(timeout, _time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
         try
@@ -126,27 +133,27 @@ internal sealed class RecordSource : IAsyncDisposable
     private static async Task<SortedDictionary<int, long>> FindOffsetsAsync(
         ClusterRequest request, ReadRequest read, IReadOnlyCollection<int> partitions)
     {
-        if ((read.Seen ?? read.Start.Offsets) is { } given)
+        if ((read.Seen ?? read.Start.Offsets) is { } explicitOffsets)
         {
-            return new SortedDictionary<int, long>(partitions.ToDictionary(partition => partition, partition => given.GetValueOrDefault(partition)));
+            return new SortedDictionary<int, long>(partitions.ToDictionary(partition => partition, partition => explicitOffsets.GetValueOrDefault(partition)));
         }
 
-        var found = await ListAsync(partitions, read.Start.Spec!.Value);
+        var startOffsets = await ListOffsetsAsync(partitions, read.Start.Spec!.Value);
         // If no record has this time or a later one, start at the end of the partition.
-        var late = found.Where(pair => pair.Value is null).Select(pair => pair.Key).ToList();
-        var ends = late.Count == 0 ? [] : await ListAsync(late, OffsetSpec.Latest);
-        return new SortedDictionary<int, long>(found.ToDictionary(pair => pair.Key, pair => pair.Value ?? ends[pair.Key]!.Value));
+        var unresolved = startOffsets.Where(pair => pair.Value is null).Select(pair => pair.Key).ToList();
+        var endOffsets = unresolved.Count == 0 ? [] : await ListOffsetsAsync(unresolved, OffsetSpec.Latest);
+        return new SortedDictionary<int, long>(startOffsets.ToDictionary(pair => pair.Key, pair => pair.Value ?? endOffsets[pair.Key]!.Value));
 
-        async Task<Dictionary<int, long?>> ListAsync(IEnumerable<int> of, OffsetSpec spec)
+        async Task<Dictionary<int, long?>> ListOffsetsAsync(IEnumerable<int> partitionIds, OffsetSpec spec)
         {
             var offsets = await request.Admin.ListOffsetsAsync(
-                of.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec), cancellation: request.Cancellation);
+                partitionIds.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec), cancellation: request.Cancellation);
             offsets.ThrowIfFailed();
             return offsets.Values.ToDictionary(offset => offset.Key.Partition, offset => offset.Value.Offset);
         }
     }
 
-    private async ValueTask KeepUpAsync(CancellationToken cancellation)
+    private async ValueTask CommitIfDueAsync(CancellationToken cancellation)
     {
         if (_read.Group is not null && _isStream && _time.GetElapsedTime(_committedAt) >= CommitInterval)
         {
@@ -154,30 +161,41 @@ internal sealed class RecordSource : IAsyncDisposable
             _sent = new Dictionary<int, long>(_offsets);
             _committedAt = _time.GetTimestamp();
         }
+    }
 
+    private async ValueTask AssignNewPartitionsIfDueAsync(CancellationToken cancellation)
+    {
         if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_checkedAt) >= CheckInterval)
         {
             var topic = await _request.Admin.DescribeTopicAsync(_request.Topic, cancellation: cancellation);
             _checkedAt = _time.GetTimestamp();
-            foreach (var partition in topic.Partitions.Where(partition => _offsets.TryAdd(partition.Partition, 0)))
+            foreach (var partition in topic.Partitions)
             {
-                _consumer.AssignMore(new TopicPartition(_request.Topic, partition.Partition));
+                if (_offsets.TryAdd(partition.Partition, 0))
+                {
+                    _consumer.AssignMore(new TopicPartition(_request.Topic, partition.Partition));
+                }
             }
         }
     }
 
     private async Task CommitAsync(IReadOnlyDictionary<int, long> offsets, CancellationToken cancellation)
     {
-        var read = offsets.Where(offset => _read.Group is not null && _offsets.ContainsKey(offset.Key))
+        if (_read.Group is null)
+        {
+            return;
+        }
+
+        var assignedOffsets = offsets.Where(offset => _offsets.ContainsKey(offset.Key))
             .ToDictionary(offset => new TopicPartition(_request.Topic, offset.Key), offset => new CommittedOffset(offset.Value));
-        if (read.Count == 0)
+        if (assignedOffsets.Count == 0)
         {
             return;
         }
 
         try
         {
-            await _consumer.CommitAsync(read, cancellation);
+            await _consumer.CommitAsync(assignedOffsets, cancellation);
         }
         catch (CommitFailedException)
         {
@@ -198,12 +216,13 @@ internal sealed class RecordSource : IAsyncDisposable
         var committed = await _consumer.CommittedAsync(partitions, _request.Cancellation);
         foreach (var partition in partitions.Where(partition => _seen.ContainsKey(partition.Partition)))
         {
-            if (!committed.TryGetValue(partition, out var offset) || offset.Offset < _seen[partition.Partition])
+            var resumeOffset = _seen[partition.Partition];
+            if (!committed.TryGetValue(partition, out var offset) || offset.Offset < resumeOffset)
             {
-                _consumer.Seek(partition, _seen[partition.Partition]);
+                _consumer.Seek(partition, resumeOffset);
                 if (!_isStream)
                 {
-                    _offsets[partition.Partition] = _seen[partition.Partition];
+                    _offsets[partition.Partition] = resumeOffset;
                 }
             }
         }
@@ -213,8 +232,10 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         if (!_isClosing && _isStream)
         {
-            await CommitAsync(
-                _offsets.Where(offset => partitions.Any(partition => partition.Partition == offset.Key)).ToDictionary(), _request.Cancellation);
+            var revokedOffsets = _offsets
+                .Where(offset => partitions.Any(partition => partition.Partition == offset.Key))
+                .ToDictionary();
+            await CommitAsync(revokedOffsets, _request.Cancellation);
         }
 
         await ForgetAsync(partitions);
@@ -226,7 +247,8 @@ internal sealed class RecordSource : IAsyncDisposable
         {
             // Forget the offset: another member may read further, and a later commit from this one must not move the group back.
             _sent.Remove(partition.Partition);
-            if (_offsets.Remove(partition.Partition, out var next) && !_isStream)
+            var hadOffset = _offsets.Remove(partition.Partition, out var next);
+            if (hadOffset && !_isStream)
             {
                 // The array already has these records. Do not add them again if the partition is assigned again.
                 _seen[partition.Partition] = next;

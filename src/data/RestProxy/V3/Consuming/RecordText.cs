@@ -50,16 +50,16 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
 
         json.WriteEndArray();
         json.WritePropertyName("key"u8);
-        await WriteAsync(json, KeyOrValue.Key, keyFormat, record.Key, record.Headers, cancellation);
+        await WriteKeyOrValueAsync(json, KeyOrValue.Key, keyFormat, record.Key, record.Headers, cancellation);
         json.WritePropertyName("value"u8);
-        await WriteAsync(json, KeyOrValue.Value, valueFormat, record.Value, record.Headers, cancellation);
+        await WriteKeyOrValueAsync(json, KeyOrValue.Value, valueFormat, record.Value, record.Headers, cancellation);
         json.WriteEndObject();
     }
 
-    private async ValueTask WriteAsync(
+    private async ValueTask WriteKeyOrValueAsync(
         Utf8JsonWriter json,
         KeyOrValue part,
-        EmbeddedFormat? wanted,
+        EmbeddedFormat? requestedFormat,
         byte[]? data,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
         CancellationToken cancellation)
@@ -70,9 +70,14 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
             return;
         }
 
-        var schema = wanted is null or { HasSchema: true } ? await FindSchemaAsync(part, data, headers, cancellation) : null;
+        RegisteredSchema? schema = null;
+        if (requestedFormat is null or { HasSchema: true })
+        {
+            schema = await FindSchemaAsync(part, data, headers, cancellation);
+        }
+
         string? problem = null;
-        foreach (var format in FormatsOf(wanted, schema, data))
+        foreach (var format in FormatsOf(requestedFormat, schema, data))
         {
             problem = await TryWriteDataAsync(format, part, data, headers, cancellation);
             if (problem is null)
@@ -84,18 +89,31 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
 
         await TryWriteDataAsync(EmbeddedFormat.Binary, part, data, headers, cancellation);
         // Report a problem only if a format or schema was expected. Otherwise binary data is not an error.
-        WritePart(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, wanted is null && schema is null ? null : problem);
+        if (requestedFormat is null && schema is null)
+        {
+            problem = null;
+        }
+
+        WritePart(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, problem);
     }
 
     /// <summary>The formats to try, in order.</summary>
-    private static EmbeddedFormat[] FormatsOf(EmbeddedFormat? wanted, RegisteredSchema? schema, byte[] data) => (wanted, schema) switch
+    private static EmbeddedFormat[] FormatsOf(EmbeddedFormat? requestedFormat, RegisteredSchema? schema, byte[] data)
     {
-        ({ } format, _) => [format],
-        (_, not null) => [schema.Schema.Format.Embedded],
+        if (requestedFormat is { } format)
+        {
+            return [format];
+        }
+
+        if (schema is not null)
+        {
+            return [schema.Schema.Format.Embedded];
+        }
+
         // Exclude control characters, because small binary numbers are valid UTF-8 too.
-        _ when Utf8.IsValid(data) && !data.AsSpan().ContainsAny(Controls) => [EmbeddedFormat.Json, EmbeddedFormat.String],
-        _ => [],
-    };
+        var isText = Utf8.IsValid(data) && !data.AsSpan().ContainsAny(Controls);
+        return isText ? [EmbeddedFormat.Json, EmbeddedFormat.String] : [];
+    }
 
     /// <returns>What is wrong with the data; null if it was written.</returns>
     private async ValueTask<string?> TryWriteDataAsync(
@@ -147,19 +165,30 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
     {
         var name = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = headers.LastOrDefault(header => header.Key == name).Value;
+        if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out _))
+        {
+            return null;
+        }
+
         // Accept a GUID only from a header, not from the data.
-        if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out _)
-            || (header is null && frame!.Id is null)
-            || (frame!.Id is { } known && _unknown.Contains(known)))
+        if (header is null && frame!.Id is null)
+        {
+            return null;
+        }
+
+        if (frame!.Id is { } schemaId && _unknown.Contains(schemaId))
         {
             return null;
         }
 
         try
         {
-            return frame.Guid is { } guid
-                ? await schemas.GetAsync(guid, cancellation)
-                : await schemas.GetAsync(frame.Id!.Value, cancellation: cancellation);
+            if (frame.Guid is { } guid)
+            {
+                return await schemas.GetAsync(guid, cancellation);
+            }
+
+            return await schemas.GetAsync(frame.Id!.Value, cancellation: cancellation);
         }
         catch (RegistryException e)
         {

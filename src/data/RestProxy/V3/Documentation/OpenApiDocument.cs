@@ -60,12 +60,14 @@ internal sealed class OpenApiDocument
         var path = route.RoutePattern.RawText!;
         if (_paths[path] is not JsonObject methods)
         {
-            _paths[path] = methods = [];
+            methods = [];
+            _paths[path] = methods;
         }
 
         foreach (var method in route.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods ?? [])
         {
-            methods[method.ToLowerInvariant()] = Describe(route, path, route.Metadata.GetMetadata<RouteDoc>() ?? V2Docs.Find(method, path));
+            var doc = route.Metadata.GetMetadata<RouteDoc>() ?? V2Docs.Find(method, path);
+            methods[method.ToLowerInvariant()] = Describe(route, path, doc);
         }
     }
 
@@ -90,13 +92,7 @@ internal sealed class OpenApiDocument
 
         operation["responses"] = new JsonObject
         {
-            [$"{doc.Status}"] = doc.Response is { } response
-                ? new JsonObject
-                {
-                    ["description"] = doc.IsStream ? "One object for each record." : "The response.",
-                    ["content"] = ContentOf(response, types)
-                }
-                : new JsonObject { ["description"] = "Done." },
+            [$"{doc.Status}"] = DescribeSuccessResponse(doc, types),
             ["default"] = new JsonObject
             {
                 ["description"] = "An error.",
@@ -106,8 +102,26 @@ internal sealed class OpenApiDocument
         return operation;
     }
 
-    private static JsonNode ToParameter(RoutePatternParameterPart parameter) => ToParameter(
-        parameter.Name, "path", "", parameter.Name is "partition_id" or "broker_id" or "partition" ? "integer" : "string", isRequired: true);
+    private JsonObject DescribeSuccessResponse(RouteDoc doc, IReadOnlyList<string> mediaTypes)
+    {
+        if (doc.Response is not { } response)
+        {
+            return new JsonObject { ["description"] = "Done." };
+        }
+
+        return new JsonObject
+        {
+            ["description"] = doc.IsStream ? "One object for each record." : "The response.",
+            ["content"] = ContentOf(response, mediaTypes),
+        };
+    }
+
+    private static JsonNode ToParameter(RoutePatternParameterPart parameter)
+    {
+        var isNumeric = parameter.Name is "partition_id" or "broker_id" or "partition";
+        var type = isNumeric ? "integer" : "string";
+        return ToParameter(parameter.Name, "path", "", type, isRequired: true);
+    }
 
     private static JsonObject ToParameter(QueryParameter parameter, string place) =>
         ToParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
@@ -124,8 +138,16 @@ internal sealed class OpenApiDocument
         return parameter;
     }
 
-    private JsonObject ContentOf(Type type, IReadOnlyList<string> mediaTypes) =>
-        new(mediaTypes.Select(mediaType => KeyValuePair.Create(mediaType, (JsonNode?)new JsonObject { ["schema"] = SchemaOf(type) })));
+    private JsonObject ContentOf(Type type, IReadOnlyList<string> mediaTypes)
+    {
+        var content = new JsonObject();
+        foreach (var mediaType in mediaTypes)
+        {
+            content.Add(mediaType, new JsonObject { ["schema"] = SchemaOf(type) });
+        }
+
+        return content;
+    }
 
     private JsonObject SchemaOf(Type type)
     {
@@ -140,7 +162,14 @@ internal sealed class OpenApiDocument
 
     private static JsonObject ReferTo(string schema) => new() { ["$ref"] = $"#/components/schemas/{schema}" };
 
-    // Clients that were generated from a released document name their classes after its schemas, where a response is an Answer.
-    private static string NameOf(Type type) =>
-        type.IsGenericType ? $"{NameOf(type.GenericTypeArguments[0])}List" : type.Name.Replace("Response", "Answer", StringComparison.Ordinal);
+    private static string NameOf(Type type)
+    {
+        if (type.IsGenericType)
+        {
+            return $"{NameOf(type.GenericTypeArguments[0])}List";
+        }
+
+        // Released documents call a response "Answer", and generated clients have named their classes accordingly.
+        return type.Name.Replace("Response", "Answer", StringComparison.Ordinal);
+    }
 }

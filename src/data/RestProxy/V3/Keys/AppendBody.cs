@@ -28,7 +28,8 @@ internal static class AppendBody
             value.ResetWrittenCount();
             var writer = await record.Value.FindWriterAsync(codecs, request.Topic, KeyOrValue.Value, request.Cancellation);
             var hasValue = record.Value.Write(writer, value);
-            records.Add(new KeyRecord<byte[]>(hasValue ? value.WrittenSpan.ToArray() : null, record.Headers, record.Timestamp));
+            var valueBytes = hasValue ? value.WrittenSpan.ToArray() : null;
+            records.Add(new KeyRecord<byte[]>(valueBytes, record.Headers, record.Timestamp));
         }
 
         return records;
@@ -40,7 +41,17 @@ internal static class AppendBody
         var records = new List<ReadOnlyMemory<byte>>();
         try
         {
-            var isArray = !json.IsEmpty && reader.Read() && reader.TokenType == JsonTokenType.StartArray && reader.Read();
+            if (!json.IsEmpty)
+            {
+                reader.Read();
+            }
+
+            var isArray = reader.TokenType == JsonTokenType.StartArray;
+            if (isArray)
+            {
+                reader.Read();
+            }
+
             while (reader.TokenType == JsonTokenType.StartObject)
             {
                 if (records.Count == KeyIndexes.MaxRecordsPerAppend)
@@ -54,13 +65,28 @@ internal static class AppendBody
                 reader.Read();
             }
 
-            return records.Count > 0 && (!isArray || (reader.TokenType == JsonTokenType.EndArray && !reader.Read()))
-                ? records
-                : throw V3Errors.Payload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
+            if (records.Count == 0)
+            {
+                throw CreateShapeError();
+            }
+
+            if (isArray && !TryReadEndOfArray(ref reader))
+            {
+                throw CreateShapeError();
+            }
+
+            return records;
         }
         catch (JsonException e)
         {
             throw JsonExchange.Unreadable(e);
         }
     }
+
+    /// <returns>Whether the reader is at the end of the array, and nothing follows it.</returns>
+    private static bool TryReadEndOfArray(ref Utf8JsonReader reader) =>
+        reader.TokenType == JsonTokenType.EndArray && !reader.Read();
+
+    private static RejectedException CreateShapeError() =>
+        V3Errors.Payload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
 }

@@ -54,16 +54,16 @@ internal sealed class KeyEndpoints(Upstream upstream)
     {
         ReadRequest.RejectUnknown(request, ReadParameters);
         var http = request.Http;
-        var expected = Preconditions.IfMatch(http.Request);
+        var expectedVersion = Preconditions.IfMatch(http.Request);
         var codecs = await upstream.CodecsAsync(http);
         var valueFormat = ReadRequest.FormatOf(ReadRequest.ValueFormatName, request.Query(ReadRequest.ValueFormatName));
-        var text = new RecordText(codecs, await upstream.SchemasAsync(http), KeyParameter.FormatOf(request), valueFormat);
+        var recordWriter = new RecordText(codecs, await upstream.SchemasAsync(http), KeyParameter.FormatOf(request), valueFormat);
         var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
         http.Response.Headers.ETag = Preconditions.TagOf(page.Version);
         http.Response.Headers.CacheControl = "no-cache";
-        if (expected is not null && expected != page.Version)
+        if (expectedVersion is not null && expectedVersion != page.Version)
         {
-            await RespondConflictAsync(request, $"The key has version {page.Version}, and If-Match names {expected}.", page.Version);
+            await RespondConflictAsync(request, $"The key has version {page.Version}, and If-Match names {expectedVersion}.", page.Version);
         }
         else if (Preconditions.IsUnchanged(http.Request, page.Version))
         {
@@ -71,14 +71,14 @@ internal sealed class KeyEndpoints(Upstream upstream)
         }
         else
         {
-            await RespondPageAsync(request, page, text);
+            await RespondPageAsync(request, page, recordWriter);
         }
     }
 
     private async Task AppendAsync(ClusterRequest request)
     {
         ReadRequest.RejectUnknown(request, KeyParameter.Parameters);
-        var expected = Preconditions.ExpectedVersion(request.Http.Request);
+        var expectedVersion = Preconditions.ExpectedVersion(request.Http.Request);
         var id = Preconditions.AppendId(request.Http.Request);
         var codecs = await upstream.CodecsAsync(request.Http);
         var key = await KeyParameter.ReadAsync(request, codecs);
@@ -86,7 +86,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
         try
         {
             var version = await request.Client.Keys.AppendRecordsAsync(
-                request.Topic, key, expected, records, appendId: id, cancellation: request.Cancellation);
+                request.Topic, key, expectedVersion, records, appendId: id, cancellation: request.Cancellation);
             request.Http.Response.Headers.ETag = Preconditions.TagOf(version);
             await request.RespondAsync(new KeyVersionData(version), V3Json.Relaxed.KeyVersionData);
         }
@@ -107,7 +107,8 @@ internal sealed class KeyEndpoints(Upstream upstream)
             return keys.ReadLatestAsync<byte[], byte[]>(request.Topic, key, cancellation: request.Cancellation);
         }
 
-        if (!long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var version) && from != Latest)
+        long version = 0;
+        if (from != Latest && !long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out version))
         {
             throw V3Errors.BadRequest($"{From}={from} is neither a version from 0 on nor {Latest}.");
         }
@@ -115,24 +116,35 @@ internal sealed class KeyEndpoints(Upstream upstream)
         return keys.ReadPageAsync<byte[], byte[]>(request.Topic, key, version, limit, cancellation: request.Cancellation);
     }
 
-    private static async Task RespondPageAsync(ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText text)
+    private static async Task RespondPageAsync(ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText recordWriter)
     {
-        using var held = RequestMemory.Of(request.Http).Budget.Open("The response");
+        using var reservation = RequestMemory.Of(request.Http).Budget.Open("The response");
         var json = new ArrayBufferWriter<byte>();
-        Write($"{{\"version\":{page.Version},\"records\":[");
+        WriteJsonFragment($"{{\"version\":{page.Version},\"records\":[");
         var count = 0;
-        // JSON can be many times as large as its records, so the page may end earlier than the broker's.
-        while (count < page.Records.Count && (count == 0 || !ConsumeEndpoints.IsFull(json, held)))
+        while (count < page.Records.Count)
         {
-            json.Write(count == 0 ? default : ","u8);
-            await text.WriteAsync(page.Records[count++], json, request.Cancellation);
+            if (count > 0)
+            {
+                // JSON can be many times as large as its records, so the page may end earlier than the broker's.
+                var isFull = ConsumeEndpoints.IsFull(json, reservation);
+                if (isFull)
+                {
+                    break;
+                }
+
+                json.Write(","u8);
+            }
+
+            await recordWriter.WriteAsync(page.Records[count], json, request.Cancellation);
+            count++;
         }
 
-        var next = count < page.Records.Count ? page.Records[count].Offset : page.NextVersion;
-        Write($"],\"next_version\":{(object?)next ?? "null"}}}");
+        var nextVersion = count < page.Records.Count ? page.Records[count].Offset : page.NextVersion;
+        WriteJsonFragment($"],\"next_version\":{(object?)nextVersion ?? "null"}}}");
         await request.Http.WriteAsync(json.WrittenMemory);
 
-        void Write(FormattableString part) => Encoding.UTF8.GetBytes(FormattableString.Invariant(part), json);
+        void WriteJsonFragment(FormattableString part) => Encoding.UTF8.GetBytes(FormattableString.Invariant(part), json);
     }
 
     private static Task RespondConflictAsync(ClusterRequest request, string message, long version) => request.RespondAsync(

@@ -31,7 +31,7 @@ internal static class KeyParameter
     /// <exception cref="RejectedException">There is not exactly one key, or it does not fit its format.</exception>
     public static async Task<byte[]> ReadAsync(ClusterRequest request, RecordCodecs codecs)
     {
-        var given = BytesOf(request);
+        var rawKey = BytesOf(request);
         var format = FormatOf(request);
         var id = request.Query(SchemaId) is { } text ? (int?)ReadRequest.Number(SchemaId, text, int.MaxValue) : null;
         if (id is not null && format is not { HasSchema: true })
@@ -39,14 +39,17 @@ internal static class KeyParameter
             throw V3Errors.BadRequest($"{SchemaId} needs {ReadRequest.KeyFormatName}=AVRO, JSONSCHEMA or PROTOBUF.");
         }
 
-        return format switch
+        switch (format)
         {
-            null or EmbeddedFormat.String => given,
-            EmbeddedFormat.Binary => FromBase64(given),
-            _ => FromJson(
-                given,
-                await codecs.FindWriterAsync(request.Topic, KeyOrValue.Key, new SchemaChoice { Format = format, Id = id }, request.Cancellation)),
-        };
+            case null or EmbeddedFormat.String:
+                return rawKey;
+            case EmbeddedFormat.Binary:
+                return FromBase64(rawKey);
+            default:
+                var choice = new SchemaChoice { Format = format, Id = id };
+                var writer = await codecs.FindWriterAsync(request.Topic, KeyOrValue.Key, choice, request.Cancellation);
+                return FromJson(rawKey, writer);
+        }
     }
 
     /// <summary>The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be one key.</summary>
@@ -70,10 +73,10 @@ internal static class KeyParameter
         return key;
     }
 
-    private static byte[] FromBase64(byte[] given)
+    private static byte[] FromBase64(byte[] rawKey)
     {
         // An unescaped plus arrives as a space, which the decoder would skip.
-        var text = Encoding.Latin1.GetString(given).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
+        var text = Encoding.Latin1.GetString(rawKey).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
         if (!Base64Url.IsValid(text))
         {
             throw DataErrors.Malformed(KeyOrValue.Key, "It is not valid base64.");
@@ -82,11 +85,16 @@ internal static class KeyParameter
         return Base64Url.DecodeFromChars(text);
     }
 
-    private static byte[] FromJson(byte[] given, DataWriter writer)
+    private static byte[] FromJson(byte[] rawKey, DataWriter writer)
     {
+        if (!Utf8.IsValid(rawKey))
+        {
+            throw DataErrors.Malformed(KeyOrValue.Key, "It is no UTF-8.");
+        }
+
         try
         {
-            using var json = Utf8.IsValid(given) ? JsonDocument.Parse(given) : throw DataErrors.Malformed(KeyOrValue.Key, "It is no UTF-8.");
+            using var json = JsonDocument.Parse(rawKey);
             var key = new ArrayBufferWriter<byte>();
             if (!writer.Write(json.RootElement, key))
             {

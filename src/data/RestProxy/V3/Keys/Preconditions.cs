@@ -13,21 +13,34 @@ internal static class Preconditions
 
     /// <summary>The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.</summary>
     /// <exception cref="RejectedException">The headers do not name exactly one version.</exception>
-    public static long ExpectedVersion(HttpRequest request) => (IfMatch(request), request.Headers.IfNoneMatch) switch
+    public static long ExpectedVersion(HttpRequest request)
     {
-        (var version, []) => version ?? KeyVersion.Any,
-        (null, ["*"]) => KeyVersion.None,
-        (null, _) => throw V3Errors.BadRequest("In an append, If-None-Match takes only *, which means a key without records."),
-        _ => throw V3Errors.BadRequest("Give If-Match or If-None-Match, and not both."),
-    };
+        var matchVersion = IfMatch(request);
+        var ifNoneMatch = request.Headers.IfNoneMatch;
+        if (ifNoneMatch.Count == 0)
+        {
+            return matchVersion ?? KeyVersion.Any;
+        }
+
+        if (matchVersion is not null)
+        {
+            throw V3Errors.BadRequest("Give If-Match or If-None-Match, and not both.");
+        }
+
+        if (ifNoneMatch is not ["*"])
+        {
+            throw V3Errors.BadRequest("In an append, If-None-Match takes only *, which means a key without records.");
+        }
+
+        return KeyVersion.None;
+    }
 
     /// <returns>Null if the request has no such header.</returns>
     /// <exception cref="RejectedException">It is not one tag that <see cref="TagOf"/> can have written.</exception>
     public static long? IfMatch(HttpRequest request) => request.Headers.IfMatch switch
     {
         [] => null,
-        [['"', .. var text, '"'] tag] when long.TryParse(text, CultureInfo.InvariantCulture, out var version)
-            && version >= KeyVersion.None && tag == TagOf(version) => version,
+        [var tag] when TryParseEntityTag(tag, out var version) => version,
         _ => throw V3Errors.BadRequest("""If-Match takes one version in quotes, as ETag gives it: If-Match: "7". It takes no list, W/ or *."""),
     };
 
@@ -37,12 +50,28 @@ internal static class Preconditions
 
     /// <returns>Null if the request has no such header.</returns>
     /// <exception cref="RejectedException">It is empty or repeated.</exception>
-    public static string? AppendId(HttpRequest request) => request.Headers[IdempotencyKey] switch
+    public static string? AppendId(HttpRequest request)
     {
-        [] => null,
+        var values = request.Headers[IdempotencyKey];
+        if (values.Count == 0)
+        {
+            return null;
+        }
+
         // The header's specification has quotes, and most clients send none.
-        [['"', .. { Length: > 0 } id, '"']] => id,
-        [{ Length: > 0 } and not "\"\"" and var id] => id,
-        _ => throw V3Errors.BadRequest($"Give {IdempotencyKey} once, and not empty."),
-    };
+        var id = RemoveQuotes(values[0]);
+        if (values.Count > 1 || string.IsNullOrEmpty(id))
+        {
+            throw V3Errors.BadRequest($"Give {IdempotencyKey} once, and not empty.");
+        }
+
+        return id;
+    }
+
+    private static bool TryParseEntityTag(string? tag, out long version) =>
+        long.TryParse(RemoveQuotes(tag), CultureInfo.InvariantCulture, out version)
+        && version >= KeyVersion.None
+        && tag == TagOf(version);
+
+    private static string? RemoveQuotes(string? text) => text is ['"', .. var content, '"'] ? content : text;
 }

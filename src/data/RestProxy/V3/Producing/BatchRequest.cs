@@ -55,6 +55,7 @@ internal static partial class BatchRequest
         try
         {
             reader.Read();
+            // Each iteration reads one property. It starts at the opening brace, or at the end of the previous array.
             while (reader.TokenType == JsonTokenType.StartObject || reader.TokenType == JsonTokenType.EndArray)
             {
                 reader.Read();
@@ -63,7 +64,13 @@ internal static partial class BatchRequest
                     return entries;
                 }
 
-                if (!reader.ValueTextEquals("entries"u8) || !reader.Read() || reader.TokenType != JsonTokenType.StartArray)
+                if (!reader.ValueTextEquals("entries"u8))
+                {
+                    break;
+                }
+
+                reader.Read();
+                if (reader.TokenType != JsonTokenType.StartArray)
                 {
                     break;
                 }

@@ -21,7 +21,11 @@ internal static class BatchResponse
                 if (error is null)
                 {
                     var position = await record.Sending;
-                    successes.Write(hasSucceeded ? ","u8 : default);
+                    if (hasSucceeded)
+                    {
+                        successes.Write(","u8);
+                    }
+
                     text.WriteInBatch(id, record, position, successes);
                     hasSucceeded = true;
                     continue;
@@ -32,7 +36,11 @@ internal static class BatchResponse
                 error = V3Errors.Of(e);
             }
 
-            failures.Write(hasFailed ? ","u8 : default);
+            if (hasFailed)
+            {
+                failures.Write(","u8);
+            }
+
             ResponseText.WriteError(id, error, failures);
             hasFailed = true;
         }

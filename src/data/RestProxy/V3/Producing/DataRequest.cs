@@ -79,10 +79,16 @@ internal sealed class DataRequest
         }
 
         // Treat a null part as binary, so that no schema is looked up.
-        var writer = codecs.FindWriterAsync(topic, part, IsNull ? Binary : Choice, cancellation);
-        return writer.IsCompletedSuccessfully ? new ValueTask<DataWriter?>(writer.Result) : Await(writer);
+        var choice = IsNull ? Binary : Choice;
+        var lookup = codecs.FindWriterAsync(topic, part, choice, cancellation);
+        if (lookup.IsCompletedSuccessfully)
+        {
+            return new ValueTask<DataWriter?>(lookup.Result);
+        }
 
-        static async ValueTask<DataWriter?> Await(ValueTask<DataWriter> writer) => await writer;
+        return AwaitWriterAsync(lookup);
+
+        static async ValueTask<DataWriter?> AwaitWriterAsync(ValueTask<DataWriter> lookup) => await lookup;
     }
 
     /// <returns>False if the key or value is null. Nothing is written then.</returns>
@@ -125,7 +131,12 @@ internal sealed class DataRequest
         }
 
         var name = Scalars.ReadText(ref reader, "type");
-        return name is null ? null : EmbeddedFormats.Find(name)
+        if (name is null)
+        {
+            return null;
+        }
+
+        return EmbeddedFormats.Find(name)
             ?? throw V3Errors.BadRequest($"Bad Request: there is no type {name}. Use BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
     }
 
@@ -139,17 +150,17 @@ internal sealed class DataRequest
             "schema_version" => Choice with { Version = Scalars.ReadNumber(ref reader, name) },
             "schema" => Choice with { Text = Scalars.ReadText(ref reader, name) },
             "subject" => Choice with { Subject = Scalars.ReadText(ref reader, name) },
-            "subject_name_strategy" => Choice with
-            {
-                Strategy = Scalars.ReadText(ref reader, name)?.ToUpperInvariant() switch
-                {
-                    null or "TOPIC_NAME" => SubjectNameStrategy.TopicName,
-                    "RECORD_NAME" => SubjectNameStrategy.RecordName,
-                    "TOPIC_RECORD_NAME" => SubjectNameStrategy.TopicRecordName,
-                    _ => throw V3Errors.BadRequest("Bad Request: the subject_name_strategy is TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME."),
-                },
-            },
+            "subject_name_strategy" => Choice with { Strategy = ParseStrategy(Scalars.ReadText(ref reader, name)) },
             _ => throw V3Errors.BadRequest($"Bad Request: a key or value has no property {name}."),
         };
     }
+
+    private static SubjectNameStrategy ParseStrategy(string? name) => name?.ToUpperInvariant() switch
+    {
+        null or "TOPIC_NAME" => SubjectNameStrategy.TopicName,
+        "RECORD_NAME" => SubjectNameStrategy.RecordName,
+        "TOPIC_RECORD_NAME" => SubjectNameStrategy.TopicRecordName,
+        _ => throw V3Errors.BadRequest(
+            "Bad Request: the subject_name_strategy is TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME."),
+    };
 }

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>The records of one request that are sent and not acknowledged yet, in their order. One task adds them, another takes them out.</summary>
-internal sealed class InFlightRecords(MemoryReservation held)
+internal sealed class InFlightRecords(MemoryReservation reservation)
 {
     /// <summary>
     /// Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to each partition.
@@ -18,12 +18,12 @@ internal sealed class InFlightRecords(MemoryReservation held)
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
     private TaskCompletionSource? _capacity;
 
-    private bool IsFull => held.Bytes > Capacity || held.IsBufferFull;
+    private bool IsFull => reservation.Bytes > Capacity || reservation.IsBufferFull;
 
     /// <returns>Completes when there is space for the next record.</returns>
     public ValueTask AddAsync(in SentRecord record)
     {
-        held.Overdraw(CostOf(record));
+        reservation.Overdraw(CostOf(record));
         _records.Writer.TryWrite(record);
         return IsFull ? new ValueTask(WaitForCapacityAsync()) : ValueTask.CompletedTask;
     }
@@ -39,7 +39,7 @@ internal sealed class InFlightRecords(MemoryReservation held)
     /// <summary>Frees the space of a record that was taken and is now written or has failed.</summary>
     public void Done(in SentRecord record)
     {
-        held.Shrink(CostOf(record));
+        reservation.Shrink(CostOf(record));
         if (!IsFull && Volatile.Read(ref _capacity) is not null)
         {
             Interlocked.Exchange(ref _capacity, null)?.TrySetResult();
@@ -52,15 +52,15 @@ internal sealed class InFlightRecords(MemoryReservation held)
     {
         while (true)
         {
-            var capacity = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Interlocked.Exchange(ref _capacity, capacity);
+            var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            Interlocked.Exchange(ref _capacity, waiter);
             // Check again: capacity may have been freed before the waiter was published.
             if (!IsFull)
             {
                 return;
             }
 
-            await capacity.Task;
+            await waiter.Task;
         }
     }
 }

@@ -21,7 +21,7 @@ internal struct ObjectScanner
     /// <returns>The number of these bytes up to the object's end; -1 if it does not end in them.</returns>
     public int FindEnd(ReadOnlySpan<byte> bytes)
     {
-        for (var at = 0; at < bytes.Length; at++)
+        for (var position = 0; position < bytes.Length; position++)
         {
             if (_isEscaped)
             {
@@ -29,14 +29,15 @@ internal struct ObjectScanner
                 continue;
             }
 
-            var next = bytes[at..].IndexOfAny(_isInText ? EndOfText : Structure);
-            if (next < 0)
+            var delimiters = _isInText ? EndOfText : Structure;
+            var distance = bytes[position..].IndexOfAny(delimiters);
+            if (distance < 0)
             {
                 return -1;
             }
 
-            at += next;
-            switch (bytes[at])
+            position += distance;
+            switch (bytes[position])
             {
                 case (byte)'"':
                     _isInText = !_isInText;
@@ -47,8 +48,14 @@ internal struct ObjectScanner
                 case (byte)'{':
                     _depth++;
                     break;
-                case (byte)'}' when --_depth == 0:
-                    return at + 1;
+                case (byte)'}':
+                    _depth--;
+                    if (_depth == 0)
+                    {
+                        return position + 1;
+                    }
+
+                    break;
             }
         }
 

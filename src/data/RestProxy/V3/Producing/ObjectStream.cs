@@ -17,6 +17,8 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
 
     private byte[] _buffer = BytePool.Rent(FirstBufferBytes);
     private ObjectScanner _scanner;
+
+    // Positions in the buffer: the current object's first byte, the first unscanned byte, and the end of the data.
     private int _start;
     private int _scanned;
     private int _end;
@@ -51,7 +53,8 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         }
 
         json = _buffer.AsMemory(_start, _scanned + length - _start);
-        _start = _scanned += length;
+        _scanned += length;
+        _start = _scanned;
         if (_rejection is { } rejection)
         {
             _rejection = null;
@@ -77,7 +80,12 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         _end += read;
         BytesRead += read;
         _isEnded = read == 0;
-        return !_isEnded || (_scanner.IsInside ? throw V3Errors.BadRequest("Bad Request: the body ends within a record.") : false);
+        if (_isEnded && _scanner.IsInside)
+        {
+            throw V3Errors.BadRequest("Bad Request: the body ends within a record.");
+        }
+
+        return !_isEnded;
     }
 
     public void Dispose()
@@ -110,13 +118,18 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         if (!_isBegun)
         {
             // Editors and PowerShell begin files with a byte-order mark.
-            if (_end - _start < ByteOrderMark.Length && !_isEnded && ByteOrderMark.StartsWith(_buffer.AsSpan(_start.._end)))
+            var received = _buffer.AsSpan(_start.._end);
+            var mayBePartialMark = received.Length < ByteOrderMark.Length && ByteOrderMark.StartsWith(received);
+            if (mayBePartialMark && !_isEnded)
             {
                 return false;
             }
 
             _isBegun = true;
-            _start += _buffer.AsSpan(_start.._end).StartsWith(ByteOrderMark) ? ByteOrderMark.Length : 0;
+            if (received.StartsWith(ByteOrderMark))
+            {
+                _start += ByteOrderMark.Length;
+            }
         }
 
         while (_start < _end && _buffer[_start] is (byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n')
@@ -128,11 +141,15 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         if (_start < _end && _buffer[_start] != '{')
         {
             var found = (char)_buffer[_start];
+            if (!char.IsAscii(found) || char.IsControl(found))
+            {
+                found = '?';
+            }
+
+            // The stream has to end here, because the start of the next record cannot be found.
             _isEnded = true;
             _start = _end;
             _scanned = _end;
-            // The stream has to end here, because the start of the next record cannot be found.
-            found = char.IsAscii(found) && !char.IsControl(found) ? found : '?';
             throw V3Errors.BadRequest(
                 $"Bad Request: records are JSON objects without commas in between, and here stands '{found}'. The rest of the body was not read.");
         }
@@ -151,7 +168,8 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         else if (_end == _buffer.Length)
         {
             // Grow the buffer if the partial object fills more than half of it. Otherwise move the object to the front.
-            var target = _end - _start > _buffer.Length / 2 ? BytePool.Rent(_buffer.Length * 2) : _buffer;
+            var mustGrow = _end - _start > _buffer.Length / 2;
+            var target = mustGrow ? BytePool.Rent(_buffer.Length * 2) : _buffer;
             _buffer.AsSpan(_start.._end).CopyTo(target);
             if (target != _buffer)
             {
@@ -159,7 +177,9 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
                 _buffer = target;
             }
 
-            (_start, _scanned, _end) = (0, _scanned - _start, _end - _start);
+            _scanned -= _start;
+            _end -= _start;
+            _start = 0;
         }
     }
 }

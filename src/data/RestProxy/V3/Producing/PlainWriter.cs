@@ -68,7 +68,8 @@ internal static class PlainWriter
         try
         {
             var text = reader.GetString()!.TrimEnd('=');
-            if (!Convert.TryFromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='), destination, out var written))
+            var paddedLength = (text.Length + 3) / 4 * 4;
+            if (!Convert.TryFromBase64String(text.PadRight(paddedLength, '='), destination, out var written))
             {
                 throw V3Errors.BadRequest("Bad Request: data of the type BINARY is a string in base64.");
             }

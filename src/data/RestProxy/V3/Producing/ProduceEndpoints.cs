@@ -68,8 +68,13 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     /// <summary>Serves one record without a schema for a known topic.</summary>
     private async ValueTask<bool> TryProduceSingleAsync(HttpContext context, byte[] body)
     {
-        if (!_knownPaths.TryGet(context.Request.Path.Value!, out var text)
-            || RecordRequest.TryReadSingle(body) is not { Key.NeedsSchema: false, Value.NeedsSchema: false } request)
+        if (!_knownPaths.TryGet(context.Request.Path.Value!, out var text))
+        {
+            return false;
+        }
+
+        var request = RecordRequest.TryReadSingle(body);
+        if (request is null || request.Key.NeedsSchema || request.Value.NeedsSchema)
         {
             return false;
         }
@@ -83,7 +88,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         var sender = new RecordSender(producer, codecs, text.Topic, exists: true, upstream.Options, CancellationToken.None);
         var response = new ArrayBufferWriter<byte>(ResponseBytes);
         await upstream.NextRound;
-        await WriteResponseAsync(await sender.SendAsync(request), response, text);
+        var record = await sender.SendAsync(request);
+        await WriteResponseAsync(record, response, text);
         await context.WriteAsync(response.WrittenMemory);
         return true;
     }
@@ -106,9 +112,15 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
         var text = new ResponseText(request.ClusterId, request.Topic);
         context.Response.ContentType = "application/json";
-        await (objects.BytesRead <= WholeBytes && objects.BytesRead == context.Request.ContentLength
-            ? ProduceWholeAsync(context, objects, sender, text)
-            : ProduceStreamAsync(context, objects, sender, text));
+        var hasWholeBody = objects.BytesRead == context.Request.ContentLength;
+        if (hasWholeBody && objects.BytesRead <= WholeBytes)
+        {
+            await ProduceWholeAsync(context, objects, sender, text);
+        }
+        else
+        {
+            await ProduceStreamAsync(context, objects, sender, text);
+        }
     }
 
     private static async Task ProduceWholeAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
@@ -136,14 +148,17 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private async Task ProduceStreamAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
     {
         var budget = RequestMemory.Of(context).Budget;
-        using var held = budget.Open("The request");
-        var records = new InFlightRecords(held);
-        var allWaitingBytes = Math.Min(AllWaitingBytes, budget.MaxBytes / 4);
-        var mayWait = Math.Clamp(allWaitingBytes / Interlocked.Increment(ref _streams), MinWaitingBytes, MaxWaitingBytes);
-        var responses =
-            new Pipe(new PipeOptions(pauseWriterThreshold: mayWait, resumeWriterThreshold: mayWait / 2, minimumSegmentSize: SegmentBytes));
-        var responding = RespondAsync(records, responses.Writer, text);
-        var leaving = LeaveAsync(responses.Reader, context);
+        using var reservation = budget.Open("The request");
+        var records = new InFlightRecords(reservation);
+        var totalBufferBytes = Math.Min(AllWaitingBytes, budget.MaxBytes / 4);
+        var activeStreams = Interlocked.Increment(ref _streams);
+        var bufferBytes = Math.Clamp(totalBufferBytes / activeStreams, MinWaitingBytes, MaxWaitingBytes);
+        var responses = new Pipe(new PipeOptions(
+            pauseWriterThreshold: bufferBytes,
+            resumeWriterThreshold: bufferBytes / 2,
+            minimumSegmentSize: SegmentBytes));
+        var writingResponses = RespondAsync(records, responses.Writer, text);
+        var copyingToClient = LeaveAsync(responses.Reader, context);
         try
         {
             await SendAsync(objects, sender, record => records.AddAsync(record), context.RequestAborted);
@@ -156,8 +171,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         finally
         {
             records.Complete();
-            await responding;
-            await leaving;
+            await writingResponses;
+            await copyingToClient;
             Interlocked.Decrement(ref _streams);
         }
     }
@@ -175,23 +190,25 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             sent.Add((id, await sender.SendAsync(record)));
         }
 
-        await context.WriteAsync(
-            await BatchResponse.WriteAsync(sent, new ResponseText(request.ClusterId, request.Topic)), StatusCodes.Status207MultiStatus);
+        var response = await BatchResponse.WriteAsync(sent, new ResponseText(request.ClusterId, request.Topic));
+        await context.WriteAsync(response, StatusCodes.Status207MultiStatus);
     }
 
     /// <param name="isLong">
     /// Whether many records may come. They then linger a few milliseconds to form larger batches. Short requests do not, because
     /// their clients are waiting.
     /// </param>
-    private async ValueTask<RecordSender> OpenSenderAsync(ClusterRequest request, bool isLong) => new(
-        isLong ? await upstream.LingeringProducerAsync(request.Http) : await upstream.ProducerAsync(request.Http),
-        await upstream.CodecsAsync(request.Http),
-        request.Topic,
-        await _topics.ExistsAsync(request.Admin, await upstream.ProducerAsync(request.Http), request.Topic, request.Cancellation),
-        upstream.Options,
-        request.Cancellation);
+    private async ValueTask<RecordSender> OpenSenderAsync(ClusterRequest request, bool isLong)
+    {
+        var context = request.Http;
+        var producer = isLong ? await upstream.LingeringProducerAsync(context) : await upstream.ProducerAsync(context);
+        var codecs = await upstream.CodecsAsync(context);
+        var metadataProducer = await upstream.ProducerAsync(context);
+        var exists = await _topics.ExistsAsync(request.Admin, metadataProducer, request.Topic, request.Cancellation);
+        return new RecordSender(producer, codecs, request.Topic, exists, upstream.Options, request.Cancellation);
+    }
 
-    private static async Task SendAsync(ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> add, CancellationToken cancellation)
+    private static async Task SendAsync(ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> onSent, CancellationToken cancellation)
     {
         var request = new RecordRequest();
         while (true)
@@ -201,7 +218,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
                 while (objects.TryNext(out var json))
                 {
                     request.Read(json);
-                    await add(await sender.SendAsync(request));
+                    await onSent(await sender.SendAsync(request));
                 }
 
                 if (!await objects.FillAsync(cancellation))
@@ -212,7 +229,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             catch (RejectedException e)
             {
                 // The error concerns one record. Continue with the next.
-                await add(new SentRecord(e));
+                await onSent(new SentRecord(e));
             }
         }
     }

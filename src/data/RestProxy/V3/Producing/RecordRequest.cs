@@ -142,35 +142,51 @@ internal sealed class RecordRequest
         Headers = [];
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            if (reader.TokenType != JsonTokenType.StartObject)
+            Headers.Add(ReadHeader(ref reader));
+        }
+    }
+
+    private static KeyValuePair<string, byte[]?> ReadHeader(ref Utf8JsonReader reader)
+    {
+        if (reader.TokenType != JsonTokenType.StartObject)
+        {
+            throw BadHeaders();
+        }
+
+        string? name = null;
+        byte[]? value = null;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            if (reader.ValueTextEquals("name"u8))
+            {
+                reader.Read();
+                name = Scalars.ReadText(ref reader, "name");
+            }
+            else if (reader.ValueTextEquals("value"u8))
+            {
+                reader.Read();
+                if (reader.TokenType == JsonTokenType.Null)
+                {
+                    continue;
+                }
+
+                if (reader.TokenType != JsonTokenType.String || !reader.TryGetBytesFromBase64(out value))
+                {
+                    throw BadHeaders();
+                }
+            }
+            else
             {
                 throw BadHeaders();
             }
-
-            string? name = null;
-            byte[]? value = null;
-            while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-            {
-                var isName = reader.ValueTextEquals("name"u8);
-                if (!isName && !reader.ValueTextEquals("value"u8))
-                {
-                    throw BadHeaders();
-                }
-
-                reader.Read();
-                if (isName)
-                {
-                    name = Scalars.ReadText(ref reader, "name");
-                }
-                else if (reader.TokenType != JsonTokenType.Null
-                    && (reader.TokenType != JsonTokenType.String || !reader.TryGetBytesFromBase64(out value)))
-                {
-                    throw BadHeaders();
-                }
-            }
-
-            Headers.Add(new(name ?? throw BadHeaders(), value));
         }
+
+        if (name is null)
+        {
+            throw BadHeaders();
+        }
+
+        return new(name, value);
     }
 
     private static RejectedException BadHeaders() =>

@@ -51,8 +51,12 @@ internal sealed class RecordSender(
     /// <exception cref="RejectedException">There is no such topic, and the brokers do not create it.</exception>
     private async ValueTask FindTopicAsync()
     {
-        _exists = !_isMissing && await TopicCreation.TryAsync(producer, topic, options, cancellation);
-        _isMissing = !_exists;
+        if (!_isMissing)
+        {
+            _exists = await TopicCreation.TryAsync(producer, topic, options, cancellation);
+            _isMissing = !_exists;
+        }
+
         if (_isMissing)
         {
             throw V3Errors.TopicNotFound(topic);

@@ -27,23 +27,23 @@ internal sealed class ResponseText(string clusterId, string topic)
     public string Topic => topic;
 
     /// <summary>Writes the result of a record as a line of its own.</summary>
-    public void Write(in SentRecord record, RecordPosition position, IBufferWriter<byte> to)
+    public void Write(in SentRecord record, RecordPosition position, IBufferWriter<byte> destination)
     {
-        to.Write(_beginning);
-        WriteRest(record, position, "}\r\n"u8, to);
+        destination.Write(_beginning);
+        WriteRest(record, position, "}\r\n"u8, destination);
     }
 
     /// <summary>The response for a record of a batch.</summary>
-    public void WriteInBatch(string id, in SentRecord record, RecordPosition position, IBufferWriter<byte> to)
+    public void WriteInBatch(string id, in SentRecord record, RecordPosition position, IBufferWriter<byte> destination)
     {
-        to.Write(Encoding.UTF8.GetBytes($$"""{"id":{{Quote(id)}},{{Place(clusterId, topic)}}"""));
-        WriteRest(record, position, "}"u8, to);
+        destination.Write(Encoding.UTF8.GetBytes($$"""{"id":{{Quote(id)}},{{Place(clusterId, topic)}}"""));
+        WriteRest(record, position, "}"u8, destination);
     }
 
     /// <param name="id">The id of a record in a batch; otherwise null.</param>
-    public static void WriteError(string? id, RejectedException error, IBufferWriter<byte> to)
+    public static void WriteError(string? id, RejectedException error, IBufferWriter<byte> destination)
     {
-        using var json = new Utf8JsonWriter(to, Options);
+        using var json = new Utf8JsonWriter(destination, Options);
         json.WriteStartObject();
         if (id is not null)
         {
@@ -60,12 +60,12 @@ internal sealed class ResponseText(string clusterId, string topic)
 
     private static string Quote(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
 
-    private void WriteRest(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> end, IBufferWriter<byte> to)
+    private void WriteRest(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> suffix, IBufferWriter<byte> destination)
     {
         // Write into one span, because this runs for every record.
         var key = TextOf("key", record.Key, ref _key);
         var value = TextOf("value", record.Value, ref _value);
-        var span = to.GetSpan(MaxFixedBytes + key.Length + value.Length);
+        var span = destination.GetSpan(MaxFixedBytes + key.Length + value.Length);
         var length = 0;
         Append(span, ref length, position.Partition);
         Append(span, ref length, ",\"offset\":"u8);
@@ -75,8 +75,8 @@ internal sealed class ResponseText(string clusterId, string topic)
         Append(span, ref length, "\""u8);
         AppendPart(span, ref length, key, record.Key);
         AppendPart(span, ref length, value, record.Value);
-        Append(span, ref length, end);
-        to.Advance(length);
+        Append(span, ref length, suffix);
+        destination.Advance(length);
     }
 
     /// <summary>The JSON that describes a key or value. It is cached while the format and schema stay the same.</summary>
@@ -90,15 +90,23 @@ internal sealed class ResponseText(string clusterId, string topic)
         var last = cached;
         if (last is null || last.Writer != part.Writer)
         {
-            var schema = part.Writer.Schema is { } found
-                ? $",\"subject\":{Quote(found.Subject ?? "")},\"schema_id\":{found.Id}"
-                    + $"{(found.Version is { } version ? $",\"schema_version\":{version}" : "")}"
-                : "";
+            var schema = FormatSchemaFields(part.Writer);
             last = new PartText(part.Writer, Encoding.UTF8.GetBytes($",\"{name}\":{{\"type\":\"{part.Writer.Format.Name}\"{schema},\"size\":"));
             cached = last;
         }
 
         return last.Text;
+    }
+
+    private static string FormatSchemaFields(DataWriter writer)
+    {
+        if (writer.Schema is not { } schema)
+        {
+            return "";
+        }
+
+        var versionField = schema.Version is { } version ? $",\"schema_version\":{version}" : "";
+        return $",\"subject\":{Quote(schema.Subject ?? "")},\"schema_id\":{schema.Id}{versionField}";
     }
 
     private static void AppendPart(Span<byte> span, ref int length, ReadOnlySpan<byte> text, SentPart part)

@@ -17,8 +17,8 @@ internal sealed class TopicCheck
             return true;
         }
 
-        var found = await admin.DescribeTopicsAsync([topic], cancellation: cancellation);
-        if (found.Errors.TryGetValue(topic, out var error))
+        var descriptions = await admin.DescribeTopicsAsync([topic], cancellation: cancellation);
+        if (descriptions.Errors.TryGetValue(topic, out var error))
         {
             if (error.Code != ErrorCode.UnknownTopicOrPartition)
             {

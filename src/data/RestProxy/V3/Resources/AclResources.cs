@@ -28,10 +28,13 @@ internal sealed record AclData(
 
     /// <summary>A query that finds this rule alone.</summary>
     public static string UrlOf(Place cluster, AclRule rule) =>
-        $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}&resource_name={Uri.EscapeDataString(rule.ResourceName)}"
+        $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}"
+            + $"&resource_name={Uri.EscapeDataString(rule.ResourceName)}"
             + $"&pattern_type={Names.Of(rule.Pattern)}"
-        + $"&principal={Uri.EscapeDataString(rule.Principal)}&host={Uri.EscapeDataString(rule.Host)}&operation={Names.Of(rule.Operation)}"
-        + $"&permission={Names.Of(rule.Permission)}";
+            + $"&principal={Uri.EscapeDataString(rule.Principal)}"
+            + $"&host={Uri.EscapeDataString(rule.Host)}"
+            + $"&operation={Names.Of(rule.Operation)}"
+            + $"&permission={Names.Of(rule.Permission)}";
 }
 
 internal sealed record CreateAclRequest(

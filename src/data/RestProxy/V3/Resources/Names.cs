@@ -25,11 +25,17 @@ internal static class Names
     /// <summary>Like <see cref="Of{T}(T)"/>, for names that brokers send, such as <c>PreparingRebalance</c>.</summary>
     public static string OfText(string name) => JsonNamingPolicy.SnakeCaseUpper.ConvertName(name);
 
-    /// <summary>Reads what <see cref="Of{T}(T)"/> writes, in small letters too.</summary>
+    /// <summary>Reads what <see cref="Of{T}(T)"/> writes, ignoring case.</summary>
     public static bool TryParse<T>(string name, out T value)
-        where T : struct,
-            Enum =>
-                Enum.TryParse(name.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out value)
-                    && Enum.IsDefined(value)
-                    && !char.IsAsciiDigit(name[0]);
+        where T : struct, Enum
+    {
+        var memberName = name.Replace("_", "", StringComparison.Ordinal);
+        if (!Enum.TryParse(memberName, ignoreCase: true, out value))
+        {
+            return false;
+        }
+
+        // Enum.TryParse also accepts numbers.
+        return Enum.IsDefined(value) && !char.IsAsciiDigit(name[0]);
+    }
 }

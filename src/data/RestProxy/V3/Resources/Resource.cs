@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Milena.RestProxy.V3.Resources;
 
 /// <summary>The URL and name of a resource.</summary>
-/// <param name="ResourceName">Null for a permission: it has no name.</param>
+/// <param name="ResourceName">Null for an ACL, which has no name.</param>
 internal sealed record Metadata(string Self, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ResourceName);
 
 /// <summary>The URL of a related resource.</summary>

@@ -15,14 +15,13 @@ internal sealed record TopicData(
 {
     public const string Name = "KafkaTopic";
 
-    public static TopicData Of(Place cluster, string clusterId, TopicDescription topic) => Of(
-        cluster,
-        clusterId,
-        topic.Name,
-        topic.IsInternal,
-        topic.Partitions.Count == 0 ? 0 : topic.Partitions[0].Replicas.Count,
-        topic.Partitions.Count,
-        [.. (topic.AuthorizedOperations ?? new HashSet<AclOperation>()).Order().Select(operation => Names.Of(operation))]);
+    public static TopicData Of(Place cluster, string clusterId, TopicDescription topic)
+    {
+        var partitionCount = topic.Partitions.Count;
+        var replicationFactor = partitionCount == 0 ? 0 : topic.Partitions[0].Replicas.Count;
+        var operations = topic.AuthorizedOperations?.Order().Select(operation => Names.Of(operation)).ToList();
+        return Of(cluster, clusterId, topic.Name, topic.IsInternal, replicationFactor, partitionCount, operations);
+    }
 
     public static TopicData Of(
         Place cluster,
