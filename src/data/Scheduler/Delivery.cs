@@ -30,7 +30,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         DeliveryTimeout = TimeSpan.FromSeconds(15),
         // Each step ends with a flush. Until then, its records should stay in one batch.
         Linger = TimeSpan.FromSeconds(1),
-        // The target's limit decides.
+        // Only the target topic's size limit applies.
         MaxRequestBytes = int.MaxValue,
     };
 
@@ -41,23 +41,29 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
 
     /// <param name="reader">The reader from whose index the schedules come.</param>
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
-    public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) => InTransactionAsync(
-        // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
-        async producer => await ClaimAsync(producer, schedules, reader, cancellation)
-            ?? (findObstacle() is null ? await SendAsync(producer, schedules, cancellation) : Overtaken),
-        cancellation);
+    public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) =>
+        InTransactionAsync(producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private async Task<DeliveryResult> InTransactionAsync(Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
     {
-        var producer = _producer ??= client.CreateProducer(_options);
+        _producer ??= client.CreateProducer(_options);
+        var producer = _producer;
         try
         {
             var transaction = await producer.BeginTransactionAsync(cancellation);
             var result = await write(producer);
             partition.ThrowIfReplaced(client);
-            await (result.IsCommitted ? transaction.CommitAsync(cancellation) : transaction.AbortAsync(cancellation));
+            if (result.IsCommitted)
+            {
+                await transaction.CommitAsync(cancellation);
+            }
+            else
+            {
+                await transaction.AbortAsync(cancellation);
+            }
+
             return result;
         }
         catch (ClientException)
@@ -68,30 +74,48 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         }
     }
 
+    private async Task<DeliveryResult> ClaimAndSendAsync(
+        Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
+    {
+        var claimFailure = await ClaimAsync(producer, schedules, reader, cancellation);
+        if (claimFailure is not null)
+        {
+            return claimFailure;
+        }
+
+        // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
+        if (findObstacle() is not null)
+        {
+            return Overtaken;
+        }
+
+        return await SendAsync(producer, schedules, cancellation);
+    }
+
     /// <summary>Writes the tombstones.</summary>
     /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
     private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
         var topic = partition.Source.Topic;
-        var number = partition.Source.Partition;
+        var partitionId = partition.Source.Partition;
         var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(
-            () => producer.SendAsync(topic, schedule.Key, value: null, partition: number, cancellation: CancellationToken.None)));
+            () => producer.SendAsync(topic, schedule.Key, value: null, partition: partitionId, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
-        var written = await Task.WhenAll(sends).WaitAsync(cancellation);
-        if (FindRejections(schedules, written, "The schedule topic refuses its tombstone. ") is { } rejected)
+        var tombstones = await Task.WhenAll(sends).WaitAsync(cancellation);
+        if (FindRejections(schedules, tombstones, "The schedule topic refuses its tombstone. ") is { } rejected)
         {
             return rejected;
         }
 
-        var first = written[0].Offset;
-        var last = written[^1].Offset;
-        if (first < 0 || last - first != written.Length - 1)
+        var firstOffset = tombstones[0].Offset;
+        var lastOffset = tombstones[^1].Offset;
+        if (firstOffset < 0 || lastOffset - firstOffset != tombstones.Length - 1)
         {
             // Other records lie between the tombstones, where this open transaction hides them from the reader.
             return Overtaken;
         }
 
-        await reader.ReadUpToAsync(first, cancellation);
+        await reader.ReadUpToAsync(firstOffset, cancellation);
         return schedules.TrueForAll(reader.Index.Contains) ? null : Overtaken;
     }
 
@@ -100,22 +124,43 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(() => producer.SendAsync(
             partition.Target, schedule.DeliveredKey, schedule.Value, schedule.DeliveredHeaders, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
-        return FindRejections(schedules, await Task.WhenAll(sends).WaitAsync(cancellation), prefix: "") ?? Committed;
+        var outcomes = await Task.WhenAll(sends).WaitAsync(cancellation);
+        return FindRejections(schedules, outcomes, prefix: "") ?? Committed;
     }
 
     /// <returns>Null if all records were written.</returns>
     /// <exception cref="ClientException">A write has failed, and no record is at fault.</exception>
     private static DeliveryResult? FindRejections(List<Schedule> schedules, Outcome[] outcomes, string prefix)
     {
-        var rejected = schedules.Zip(outcomes.Select(outcome => outcome.Error))
-            .Where(sent => sent.Second?.Code
-                is ErrorCode.InvalidRecord or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidTimestamp)
-            .Select(sent => (sent.First, prefix + sent.Second!.Message))
-            .ToList();
-        return rejected.Count > 0 ? new DeliveryResult(IsCommitted: false, rejected)
-            : Array.Find(outcomes, outcome => outcome.Error is not null).Error is { } failure ? throw failure
-            : null;
+        var rejected = new List<(Schedule Schedule, string Reason)>();
+        ClientException? firstError = null;
+        foreach (var (schedule, outcome) in schedules.Zip(outcomes))
+        {
+            firstError ??= outcome.Error;
+            if (outcome.Error is { } error && IsCausedByRecord(error.Code))
+            {
+                rejected.Add((schedule, prefix + error.Message));
+            }
+        }
+
+        if (rejected.Count > 0)
+        {
+            return new DeliveryResult(IsCommitted: false, rejected);
+        }
+
+        if (firstError is not null)
+        {
+            throw firstError;
+        }
+
+        return null;
     }
+
+    private static bool IsCausedByRecord(ErrorCode code) => code
+        is ErrorCode.InvalidRecord
+        or ErrorCode.MessageTooLarge
+        or ErrorCode.RecordListTooLarge
+        or ErrorCode.InvalidTimestamp;
 
     private static async Task<Outcome> OutcomeOfAsync(Func<ValueTask<RecordPosition>> send)
     {

@@ -3,10 +3,11 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>Reduces a partition's changes to those that decide what is due up to a time. Their index is small, and quick to build.</summary>
+/// <summary>Filters a partition's changes down to the schedules that are due by <c>endMs</c>, and their removals.</summary>
+/// <remarks>An index of only these is small, and quick to build.</remarks>
 internal sealed class Horizon(long endMs)
 {
-    /// <summary>By the hashes of the keys that were passed on. A collision only passes on a needless removal.</summary>
+    /// <summary>A Bloom filter with one hash, of the keys that were emitted. A collision only emits a needless removal.</summary>
     private readonly BitArray _mayHaveKey = new(1 << 21);
 
     public IEnumerable<(byte[] Key, Schedule? Schedule)> Filter(IEnumerable<(byte[] Key, Schedule? Schedule)> changes)
@@ -14,7 +15,7 @@ internal sealed class Horizon(long endMs)
         foreach (var (key, schedule) in changes)
         {
             var bit = (int)(Crc32C.Compute(key) % _mayHaveKey.Length);
-            if (schedule?.DueMs <= endMs)
+            if (schedule is not null && schedule.DueMs <= endMs)
             {
                 _mayHaveKey[bit] = true;
                 yield return (key, schedule);

@@ -43,7 +43,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>Bounds the rate of small transactions.</summary>
     private const long MinIntervalMs = 10;
 
-    /// <summary>Bounds every wait, because the clock may be set and an obstacle may go.</summary>
+    /// <summary>Bounds every wait, because nothing signals that the clock was changed or that delivery may resume.</summary>
     private const long MaxWaitMs = 250;
 
     private const long MinRetryMs = 1000;
@@ -112,7 +112,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _running = SupervisedLoop.Restarts(RecordOutage).Start(RunAsync, _stopping.Token);
     }
 
-    /// <summary>Lasts from a failure that ends the index until the whole index is built again.</summary>
+    /// <summary>The period from a failure that discards the index until the full index is rebuilt.</summary>
     /// <param name="Since">The timestamp of the first failure.</param>
     private sealed record Outage(long Since, string Reason);
 
@@ -125,7 +125,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     {
         var nowMs = NowMs;
         var delivered = Interlocked.Read(ref _delivered);
-        var idle = _options.Time.GetElapsedTime(Interlocked.Read(ref _progressAt));
+        var sinceProgress = _options.Time.GetElapsedTime(Interlocked.Read(ref _progressAt));
         var obstacle = _findObstacle();
         try
         {
@@ -133,24 +133,35 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             {
                 var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
                 var rejection = postponed > 0 ? _rejection : null;
-                return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, obstacle ?? _failure ?? rejection)
+                var isHeldBack = obstacle is not null || rejection is not null;
+                var stall = lateness;
+                if (!isHeldBack && sinceProgress < lateness)
                 {
-                    Stall = (obstacle ?? rejection) is null && idle < lateness ? idle : lateness,
+                    stall = sinceProgress;
+                }
+
+                var problem = obstacle ?? _failure ?? rejection;
+                return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem)
+                {
+                    Stall = stall,
                 };
             }
         }
         catch (IOException e)
         {
             // The node's other metrics and reports must not fail with this index.
-            return WithoutCounts(e.Message, idle);
+            return CreateStatusWithoutCounts(e.Message, sinceProgress);
         }
 
         // Deliveries from a small index are progress, but must not hide that the whole one fails again and again.
-        return _outage is { } outage
-            ? WithoutCounts(outage.Reason, _options.Time.GetElapsedTime(outage.Since))
-            : WithoutCounts(_failure ?? "The schedules are being read.", idle);
+        if (_outage is { } outage)
+        {
+            return CreateStatusWithoutCounts(outage.Reason, _options.Time.GetElapsedTime(outage.Since));
+        }
 
-        ScheduleStatus WithoutCounts(string reason, TimeSpan stall) =>
+        return CreateStatusWithoutCounts(_failure ?? "The schedules are being read.", sinceProgress);
+
+        ScheduleStatus CreateStatusWithoutCounts(string reason, TimeSpan stall) =>
             new(_partition.Source, Pending: 0, Overdue: 0, TimeSpan.Zero, delivered, obstacle ?? reason) { Stall = stall };
     }
 
@@ -166,9 +177,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         var stopping = _stopping.Token;
         using var index = new ScheduleIndex(_indexPath);
         await using var client = _connect(_options);
-        using var closing = new CancellationTokenSource();
-        await using var abort = closing.Token.Register(() => _ = client.AbortAsync());
-        await using var stop = stopping.Register(() => closing.CancelAfter(CloseTimeout));
+        using var closeDeadline = new CancellationTokenSource();
+        await using var abortAtDeadline = closeDeadline.Token.Register(() => _ = client.AbortAsync());
+        await using var startDeadlineOnStop = stopping.Register(() => closeDeadline.CancelAfter(CloseTimeout));
         await using var reader = new ScheduleReader(client, _partition, index, _logger);
         await using var delivery = new Delivery(client, _partition, _findObstacle);
         await delivery.TakeOverAsync(stopping);
@@ -185,14 +196,14 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     }
 
     /// <summary>Builds a small index of the schedules that are due soon, and delivers from it while the whole index is built.</summary>
-    private async Task DeliverWhileLoadingAsync(MilenaClient client, ScheduleReader whole, Delivery delivery, CancellationToken stopping)
+    private async Task DeliverWhileLoadingAsync(MilenaClient client, ScheduleReader fullReader, Delivery delivery, CancellationToken stopping)
     {
         var horizonMs = NowMs + HorizonMs;
         using var index = new ScheduleIndex(Path.ChangeExtension(_indexPath, "soon.db"));
         await using var reader = new ScheduleReader(client, _partition, index, NullLogger.Instance, new Horizon(horizonMs));
         await reader.ReadToEndAsync(stopping);
-        using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var loading = ServiceThreads.Run(LoadAsync, CancellationToken.None);
+        using var loadCancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var loading = ServiceThreads.Run(LoadFullIndexAsync, CancellationToken.None);
         try
         {
             await DeliverUntilAsync(() => loading.IsCompleted || NowMs > horizonMs, reader, delivery, stopping);
@@ -200,15 +211,15 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
         finally
         {
-            await abandoning.CancelAsync();
+            await loadCancellation.CancelAsync();
             await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        async Task LoadAsync()
+        async Task LoadFullIndexAsync()
         {
             // The second read takes what was written during the first, so that little is left when the deliveries change over.
-            await whole.ReadToEndAsync(abandoning.Token);
-            await whole.ReadToEndAsync(abandoning.Token);
+            await fullReader.ReadToEndAsync(loadCancellation.Token);
+            await fullReader.ReadToEndAsync(loadCancellation.Token);
         }
     }
 
@@ -219,9 +230,13 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         var scrubbedAt = _options.Time.GetTimestamp();
         do
         {
-            if (_options.Time.GetElapsedTime(scrubbedAt) >= ScrubPause && index.Scrub(ScrubStepRows))
+            if (_options.Time.GetElapsedTime(scrubbedAt) >= ScrubPause)
             {
-                scrubbedAt = _options.Time.GetTimestamp();
+                var isScrubComplete = index.Scrub(ScrubStepRows);
+                if (isScrubComplete)
+                {
+                    scrubbedAt = _options.Time.GetTimestamp();
+                }
             }
 
             var nextMs = FindNextMs(index);
@@ -232,10 +247,25 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
             if (pause.IsCompleted && nextMs <= NowMs)
             {
-                pause = Delay(ReportObstacle() is null ? await DeliverAsync(reader, delivery, stopping) : MaxWaitMs, stopping);
+                var pauseMs = MaxWaitMs;
+                var obstacle = ReportObstacle();
+                if (obstacle is null)
+                {
+                    pauseMs = await DeliverAsync(reader, delivery, stopping);
+                }
+
+                pause = Delay(pauseMs, stopping);
             }
 
-            await reader.ReadAsync(pause.IsCompleted ? Delay(Math.Min(FindNextMs(index), NowMs + MaxWaitMs) - NowMs, stopping) : pause);
+            // Wait for new records until the pause ends or, without a pause, until the next schedule is due.
+            var readTimeout = pause;
+            if (pause.IsCompleted)
+            {
+                var wakeUpMs = Math.Min(FindNextMs(index), NowMs + MaxWaitMs);
+                readTimeout = Delay(wakeUpMs - NowMs, stopping);
+            }
+
+            await reader.ReadAsync(readTimeout);
         }
         while (!stopping.IsCancellationRequested && !isOver());
     }
@@ -266,7 +296,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private async Task<long> DeliverAsync(ScheduleReader reader, Delivery delivery, CancellationToken stopping)
     {
         var index = reader.Index;
-        var began = _options.Time.GetTimestamp();
+        var startedAt = _options.Time.GetTimestamp();
         var schedules = ReadBatch(index);
         if (schedules.Count == 0)
         {
@@ -300,27 +330,42 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
         else
         {
-            // A smaller transaction is less likely to be overtaken, so deliveries continue while due schedules are replaced all the time.
+            // A smaller transaction is less likely to conflict with a writer, so deliveries continue while due schedules are replaced all the time.
             _batchRecords = Math.Max(1, schedules.Count / 2);
         }
 
-        return MinIntervalMs - (long)_options.Time.GetElapsedTime(began).TotalMilliseconds;
+        return MinIntervalMs - (long)_options.Time.GetElapsedTime(startedAt).TotalMilliseconds;
     }
 
-    /// <summary>Rejected schedules have transactions of their own, in turn with the others, so that they neither abort nor starve those.</summary>
+    /// <summary>Alternates between retries and first attempts, so that rejected schedules neither abort nor starve the others.</summary>
     private List<Schedule> ReadBatch(ScheduleIndex index)
     {
         _isTurnOfRetries = !_isTurnOfRetries;
-        List<Schedule> Read(bool retries) => retries ? index.ReadRetries(RetryNowMs, _batchRecords) : index.ReadDue(NowMs, _batchRecords);
-        return Read(_isTurnOfRetries) is { Count: > 0 } schedules ? schedules : Read(!_isTurnOfRetries);
+        var schedules = ReadSchedules(_isTurnOfRetries);
+        return schedules.Count > 0 ? schedules : ReadSchedules(!_isTurnOfRetries);
+
+        List<Schedule> ReadSchedules(bool retries)
+        {
+            if (retries)
+            {
+                return index.ReadRetries(RetryNowMs, _batchRecords);
+            }
+
+            return index.ReadDue(NowMs, _batchRecords);
+        }
     }
 
-    /// <summary>Each schedule waits as long again as it is late, which doubles its pauses.</summary>
+    /// <summary>A schedule's retry delay equals its lateness so far, which gives exponential backoff.</summary>
     private void Postpone(ScheduleIndex index, IReadOnlyList<(Schedule Schedule, string Reason)> rejected)
     {
         var nowMs = NowMs;
         var retryNowMs = RetryNowMs;
-        index.Postpone(rejected.Select(entry => (entry.Schedule, retryNowMs + Math.Clamp(nowMs - entry.Schedule.DueMs, MinRetryMs, MaxRetryMs))));
+        var retries = rejected.Select(entry =>
+        {
+            var backoffMs = Math.Clamp(nowMs - entry.Schedule.DueMs, MinRetryMs, MaxRetryMs);
+            return (entry.Schedule, retryNowMs + backoffMs);
+        });
+        index.Postpone(retries);
         var (first, reason) = rejected[0];
         _rejection = $"The schedule at offset {first.Offset} was rejected. {reason}";
         Rejected(_logger, _partition.Source, rejected.Count, first.Offset, reason);
@@ -340,7 +385,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _failure = error.Message;
         if (!_stopping.IsCancellationRequested)
         {
-            Failed(_logger, _partition.Source, error.Message, pause, error is ClientException ? null : error);
+            var unexpectedError = error is ClientException ? null : error;
+            Failed(_logger, _partition.Source, error.Message, pause, unexpectedError);
         }
     }
 

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>The waiting schedules of one partition, by key and by time, in a SQLite file. It begins empty, and its file goes with it.</summary>
+/// <summary>The pending schedules of one partition, by key and by time, in a SQLite file. It starts empty, and disposal deletes the file.</summary>
 /// <remarks>
 /// <para>
 /// <see cref="Add"/> appends to <c>records</c>, and keeps the keys in memory. <see cref="Merge"/> sorts them into <c>by_key</c> and <c>by_time</c>,
@@ -56,7 +56,11 @@ internal sealed class ScheduleIndex : IDisposable
             foreach (var (key, schedule) in changes)
             {
                 ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_unmerged, key, out var exists);
-                _unmergedBytes += exists ? 0 : key.Length + ChangeBytes;
+                if (!exists)
+                {
+                    _unmergedBytes += key.Length + ChangeBytes;
+                }
+
                 if (slot is { } replaced)
                 {
                     _file.Execute(DeleteRecord, replaced.Offset);
@@ -86,7 +90,8 @@ internal sealed class ScheduleIndex : IDisposable
                 Replace(key, slot);
             }
 
-            foreach (var slot in _unmerged.Values.Where(slot => slot is not null).Select(slot => slot!.Value).Order(Slot.Order))
+            var addedSlots = _unmerged.Values.Where(slot => slot is not null).Select(slot => slot!.Value);
+            foreach (var slot in addedSlots.Order(Slot.Order))
             {
                 _byTime.Add(slot);
             }
@@ -120,17 +125,22 @@ internal sealed class ScheduleIndex : IDisposable
     /// <param name="retryShiftMs">Converts the times of retries to the clock of the due times.</param>
     public long NextMs(long retryShiftMs = 0)
     {
-        using var held = _lock.EnterScope();
-        return Math.Min(
-            _file.Number("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue,
-            (_file.Number("SELECT min(retry) FROM by_time WHERE retry > 0") + retryShiftMs) ?? long.MaxValue);
+        using var lockScope = _lock.EnterScope();
+        var nextDueMs = _file.Number("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue;
+        var nextRetryMs = _file.Number("SELECT min(retry) FROM by_time WHERE retry > 0");
+        if (nextRetryMs is null)
+        {
+            return nextDueMs;
+        }
+
+        return Math.Min(nextDueMs, nextRetryMs.Value + retryShiftMs);
     }
 
     /// <summary>False once the schedule was replaced or removed.</summary>
     public bool Contains(Schedule schedule)
     {
-        using var held = _lock.EnterScope();
-        // A record that its key does not find would have survived its cancel, and would survive its delivery.
+        using var lockScope = _lock.EnterScope();
+        // Both tables must agree: neither a cancellation nor a delivery removes a record that by_key lacks.
         var hasRecord = _file.Number("SELECT 1 FROM records WHERE log_offset = ?1", schedule.Offset) is not null;
         var hasKey = Find(schedule.Key)?.Offset == schedule.Offset;
         if (hasRecord != hasKey)
@@ -144,7 +154,7 @@ internal sealed class ScheduleIndex : IDisposable
     /// <inheritdoc cref="TimeOrder.Scrub"/>
     public bool Scrub(int maxRows)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         return _byTime.Scrub(maxRows);
     }
 
@@ -152,7 +162,7 @@ internal sealed class ScheduleIndex : IDisposable
     /// <returns>Null after the index was disposed.</returns>
     public (long Pending, long Overdue, long Postponed, long? EarliestDueMs)? Count(long overdueMs)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         if (_isDisposed)
         {
             return null;
@@ -167,14 +177,14 @@ internal sealed class ScheduleIndex : IDisposable
 
     public void Dispose()
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         _isDisposed = true;
         _file.Dispose();
     }
 
     private void Write(Action changes)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         _file.Execute("BEGIN");
         changes();
         _file.Execute("COMMIT");
@@ -191,7 +201,12 @@ internal sealed class ScheduleIndex : IDisposable
     /// <summary>Sets or removes a key's row, and removes its earlier schedule from all tables. A new key takes one statement.</summary>
     private void Replace(byte[] key, Slot? slot)
     {
-        if (!TryInsert() && Find(key) is { } earlier)
+        if (TryInsert())
+        {
+            return;
+        }
+
+        if (Find(key) is { } earlier)
         {
             _byTime.Remove(earlier);
             _file.Execute(DeleteRecord, earlier.Offset);
@@ -199,8 +214,17 @@ internal sealed class ScheduleIndex : IDisposable
             TryInsert();
         }
 
-        bool TryInsert() =>
-            slot is { } added && _file.Execute("INSERT OR IGNORE INTO by_key VALUES (?1, 0, ?2, ?3)", key, added.DueMs, added.Offset) == 1;
+        bool TryInsert()
+        {
+            if (slot is not { } added)
+            {
+                return false;
+            }
+
+            var insertedRows = _file.Execute(
+                "INSERT OR IGNORE INTO by_key VALUES (?1, 0, ?2, ?3)", key, added.DueMs, added.Offset);
+            return insertedRows == 1;
+        }
     }
 
     private Slot? Find(byte[] key)
@@ -211,16 +235,18 @@ internal sealed class ScheduleIndex : IDisposable
 
     private List<Schedule> Read(string sql, long nowMs, long maxCount)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         var schedules = new List<Schedule>();
         using var rows = _file.Query(sql, nowMs, maxCount);
-        for (var bytes = 0L; bytes < MaxBatchBytes && rows.Read();)
+        var bytes = 0L;
+        while (bytes < MaxBatchBytes && rows.Read())
         {
             var (_, dueMs, offset) = Slot.Of(rows);
+            var checksum = rows.Number(3);
             var key = rows.Bytes(4);
             var value = rows.Bytes(5);
             var headers = rows.Bytes(6);
-            if (dueMs > nowMs || rows.Number(3) != ChecksumOf(offset, key, dueMs, value, headers))
+            if (dueMs > nowMs || checksum != ChecksumOf(offset, key, dueMs, value, headers))
             {
                 throw _file.Damaged();
             }
@@ -235,9 +261,20 @@ internal sealed class ScheduleIndex : IDisposable
     private static long ChecksumOf(long offset, byte[] key, long dueMs, byte[] value, byte[] headers)
     {
         ReadOnlySpan<long> numbers = [offset, dueMs, key.Length, value.Length];
-        return Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Compute(MemoryMarshal.AsBytes(numbers)), key), value), headers);
+        var checksum = Crc32C.Compute(MemoryMarshal.AsBytes(numbers));
+        checksum = Crc32C.Append(checksum, key);
+        checksum = Crc32C.Append(checksum, value);
+        return Crc32C.Append(checksum, headers);
     }
 
+    /// <remarks>
+    /// For each header:
+    /// <code>
+    /// name    string   as BinaryWriter writes it
+    /// length  int32    -1 for a null value
+    /// value   bytes
+    /// </code>
+    /// </remarks>
     private static byte[] Pack(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         using var bytes = new MemoryStream();
@@ -260,7 +297,8 @@ internal sealed class ScheduleIndex : IDisposable
         {
             var name = reader.ReadString();
             var length = reader.ReadInt32();
-            headers.Add(new(name, length < 0 ? null : reader.ReadBytes(length)));
+            var value = length < 0 ? null : reader.ReadBytes(length);
+            headers.Add(new(name, value));
         }
 
         return headers;

@@ -79,7 +79,9 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
 
     private async Task FetchAsync(Task timeout)
     {
-        var polling = _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
+        // A poll that outlasts the timeout is kept for the next call.
+        _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
+        var polling = _polling;
         await Task.WhenAny(polling, timeout);
         if (!polling.IsCompleted)
         {

@@ -3,7 +3,7 @@ using SQLitePCL;
 
 namespace Milena.Scheduler;
 
-/// <summary>A SQLite database that begins empty, and whose file goes with it. It is not thread-safe.</summary>
+/// <summary>A temporary SQLite database: it starts empty, and disposal deletes its file. It is not thread-safe.</summary>
 /// <remarks>
 /// Statements run through SQLite's own interface, because a <see cref="SqliteCommand"/> costs several times as much as a small statement.
 /// Their parameters are <c>?1</c>, <c>?2</c> and so on, and each is a <see cref="long"/> or a byte array. A failure is an <see cref="IOException"/>.
@@ -48,7 +48,12 @@ internal sealed class SqliteFile : IDisposable
     public long? Number(string sql, params ReadOnlySpan<object> values)
     {
         using var rows = Query(sql, values);
-        return rows.Read() && !rows.IsNull(0) ? rows.Number(0) : null;
+        if (!rows.Read() || rows.IsNull(0))
+        {
+            return null;
+        }
+
+        return rows.Number(0);
     }
 
     /// <summary>Prepares each statement once.</summary>
@@ -62,9 +67,14 @@ internal sealed class SqliteFile : IDisposable
 
         for (var index = 0; index < values.Length; index++)
         {
-            Check(values[index] is byte[] bytes
-                ? raw.sqlite3_bind_blob(statement, index + 1, bytes)
-                : raw.sqlite3_bind_int64(statement, index + 1, (long)values[index]));
+            if (values[index] is byte[] bytes)
+            {
+                Check(raw.sqlite3_bind_blob(statement, index + 1, bytes));
+            }
+            else
+            {
+                Check(raw.sqlite3_bind_int64(statement, index + 1, (long)values[index]));
+            }
         }
 
         return new Rows(this, statement);
@@ -84,9 +94,16 @@ internal sealed class SqliteFile : IDisposable
         File.Delete(_path);
     }
 
-    private int Check(int result) => result is raw.SQLITE_OK or raw.SQLITE_ROW or raw.SQLITE_DONE
-        ? result
-        : throw new IOException($"The index {_path} cannot be used: {raw.sqlite3_errmsg(_connection.Handle).utf8_to_string()}.");
+    private int Check(int result)
+    {
+        if (result is raw.SQLITE_OK or raw.SQLITE_ROW or raw.SQLITE_DONE)
+        {
+            return result;
+        }
+
+        var reason = raw.sqlite3_errmsg(_connection.Handle).utf8_to_string();
+        throw new IOException($"The index {_path} cannot be used: {reason}.");
+    }
 
     /// <summary>The result of a query. Its statement can run again once this is disposed.</summary>
     internal readonly struct Rows(SqliteFile file, sqlite3_stmt statement) : IDisposable

@@ -13,8 +13,9 @@ internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
 
 /// <summary>Changes the table <c>by_time</c>, and keeps a checksum of it in memory.</summary>
 /// <remarks>
-/// Damage that removes a row of this table, or makes it later, would hide a schedule from all queries. So a scrub reads the table in steps, between
-/// the changes, and subtracts each row from the checksum of the rows ahead of it. Nothing must be left at the end.
+/// Corruption that removes a row of this table, or moves it to a later time, would hide a schedule from all queries.
+/// To detect it, a scrub reads the table in steps, between the changes. The checksum is a sum of row hashes, and the
+/// scrub subtracts each row that it reads from the sum of the unscrubbed rows. That sum must be zero at the end.
 /// </remarks>
 internal sealed class TimeOrder(SqliteFile file)
 {
@@ -40,7 +41,8 @@ internal sealed class TimeOrder(SqliteFile file)
         using var rows = file.Query(
             "SELECT retry, due, log_offset FROM by_time WHERE (retry, due, log_offset) > (?1, ?2, ?3) ORDER BY retry, due, log_offset",
             _scrubbed.RetryMs, _scrubbed.DueMs, _scrubbed.Offset);
-        for (var count = 0; rows.Read();)
+        var count = 0;
+        while (rows.Read())
         {
             var slot = Slot.Of(rows);
             if (!IsAhead(slot))
@@ -50,7 +52,8 @@ internal sealed class TimeOrder(SqliteFile file)
 
             _scrubbed = slot;
             _checksumAhead -= HashOf(slot);
-            if (++count == maxRows)
+            count++;
+            if (count == maxRows)
             {
                 return false;
             }
@@ -68,7 +71,8 @@ internal sealed class TimeOrder(SqliteFile file)
 
     private void Change(string sql, Slot slot, int sign)
     {
-        if (file.Execute(sql, slot.RetryMs, slot.DueMs, slot.Offset) != 1)
+        var changedRows = file.Execute(sql, slot.RetryMs, slot.DueMs, slot.Offset);
+        if (changedRows != 1)
         {
             throw file.Damaged();
         }
@@ -76,7 +80,10 @@ internal sealed class TimeOrder(SqliteFile file)
         var change = sign * HashOf(slot);
         Count += sign;
         _checksum += change;
-        _checksumAhead += IsAhead(slot) ? change : 0;
+        if (IsAhead(slot))
+        {
+            _checksumAhead += change;
+        }
     }
 
     private bool IsAhead(Slot slot) => Slot.Order.Compare(slot, _scrubbed) > 0;
