@@ -11,7 +11,8 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
     public async ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
     {
         var found = await registry.GetAsync(id, subject, cancellation);
-        CheckUses(new ContextId(subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject), id));
+        var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
+        CheckUses(new ContextId(context, id));
         return found;
     }
 
@@ -23,28 +24,31 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
     }
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        registry.GetVersionAsync(subject, version, found => Check(Operation.Describe, found), cancellation);
+        registry.GetVersionAsync(subject, version, resolved => Check(Operation.Describe, resolved), cancellation);
 
     public async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         CheckReferences(schema);
-        return await registry.FindAsync(subject, schema, normalize, found => Check(Operation.Describe, found), cancellation);
+        return await registry.FindAsync(subject, schema, normalize, resolved => Check(Operation.Describe, resolved), cancellation);
     }
 
     public async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         CheckReferences(schema);
-        return await registry.RegisterAsync(subject, schema, normalize, found => Check(Operation.Write, found), cancellation);
+        return await registry.RegisterAsync(subject, schema, normalize, resolved => Check(Operation.Write, resolved), cancellation);
     }
 
     public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
-        registry.DeleteSubjectAsync(subject, found => Check(Operation.Delete, found), cancellation);
+        registry.DeleteSubjectAsync(subject, resolved => Check(Operation.Delete, resolved), cancellation);
 
     private void CheckUses(ContextId? id)
     {
-        if (id is not { } known || registry.Log.State.ById.GetValueOrDefault(known)?.Exists(version => caller.MaySee(version.Subject)) != true)
+        var isVisible = id is not null
+            && registry.Log.State.ById.TryGetValue(id.Value, out var versions)
+            && versions.Exists(version => caller.MaySee(version.Subject));
+        if (!isVisible)
         {
             throw Denied(Operation.Describe, "every subject that has the schema");
         }
@@ -67,6 +71,6 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
         }
     }
 
-    private RegistryException Denied(Operation operation, string what) =>
-        new(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on {what}.");
+    private RegistryException Denied(Operation operation, string resource) =>
+        new(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on {resource}.");
 }

@@ -48,18 +48,25 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
     {
-        var key = new ContextId(subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject), id);
-        return Known(Log.State, key) is { } known
-            ? new ValueTask<RegisteredSchema>(known)
-            : new ValueTask<RegisteredSchema>(ReadAsync(key, cancellation));
+        var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
+        var key = new ContextId(context, id);
+        if (Known(Log.State, key) is { } cached)
+        {
+            return new ValueTask<RegisteredSchema>(cached);
+        }
+
+        return new ValueTask<RegisteredSchema>(ReadAsync(key, cancellation));
     }
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default)
     {
         var state = Log.State;
-        return state.IdOf(guid) is { } key && Known(state, key) is { } known
-            ? new ValueTask<RegisteredSchema>(known)
-            : new ValueTask<RegisteredSchema>(ReadAsync(guid, cancellation));
+        if (state.IdOf(guid) is { } key && Known(state, key) is { } cached)
+        {
+            return new ValueTask<RegisteredSchema>(cached);
+        }
+
+        return new ValueTask<RegisteredSchema>(ReadAsync(guid, cancellation));
     }
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
@@ -84,8 +91,9 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
-                return Describe(
-                    state, VersionNumber.Find(state, Resolve(state, subject, check), version ?? VersionNumber.Latest, withDeleted: false));
+                var resolvedSubject = Resolve(state, subject, check);
+                var number = version ?? VersionNumber.Latest;
+                return Describe(state, VersionNumber.Find(state, resolvedSubject, number, withDeleted: false));
             },
             cancellation);
 
@@ -96,8 +104,10 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
-                return Describe(
-                    state, Registration.Find(state, Resolve(state, subject, check), SchemaRequest.Of(schema), normalize, withDeleted: false));
+                var resolvedSubject = Resolve(state, subject, check);
+                var request = SchemaRequest.Of(schema);
+                var version = Registration.Find(state, resolvedSubject, request, normalize, withDeleted: false);
+                return Describe(state, version);
             },
             cancellation);
 
@@ -119,12 +129,12 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     internal async ValueTask DeleteSubjectAsync(string subject, Action<string>? check, CancellationToken cancellation) => await RespondAsync(
         async () =>
         {
-            IReadOnlyList<int>? begun = null;
+            IReadOnlyList<int>? earlierAttempt = null;
             return await Log.WriteAsync(
                 state =>
                 {
-                    var change = Deletion.DeleteSubject(state, Resolve(state, subject, check), permanent: false, begun);
-                    begun = change.Result;
+                    var change = Deletion.DeleteSubject(state, Resolve(state, subject, check), permanent: false, earlierAttempt);
+                    earlierAttempt = change.Result;
                     return change;
                 },
                 cancellation,
@@ -140,9 +150,12 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         var state = Log.State;
         try
         {
-            return KeyOf(state, frame) is { } key && state.ById.TryGetValue(key, out var versions)
-                ? Known(state, key) ?? _responses.GetValue(versions[0], version => Describe(state, version) with { Subject = null, Version = null })
-                : null;
+            if (KeyOf(state, frame) is not { } key || !state.ById.TryGetValue(key, out var versions))
+            {
+                return null;
+            }
+
+            return Known(state, key) ?? GetOrCacheResponse(state, versions[0]);
         }
         catch (Exception e) when (RegistryErrors.Of(e) is { } error)
         {
@@ -182,12 +195,26 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         await Log.DisposeAsync();
     }
 
-    private static ContextId? KeyOf(RegistryState state, SchemaFrame frame) =>
-        frame.Id is { } id ? new ContextId(SubjectName.DefaultContext, id) : frame.Guid is { } guid ? state.IdOf(guid) : null;
+    private static ContextId? KeyOf(RegistryState state, SchemaFrame frame) => frame switch
+    {
+        { Id: { } id } => new ContextId(SubjectName.DefaultContext, id),
+        { Guid: { } guid } => state.IdOf(guid),
+        _ => null,
+    };
 
     /// <summary>The cached response for an id. It is attached to the version, so it is freed when the schema is permanently deleted.</summary>
-    private RegisteredSchema? Known(RegistryState state, ContextId key) =>
-        state.ById.TryGetValue(key, out var versions) && _responses.TryGetValue(versions[0], out var known) ? known : null;
+    private RegisteredSchema? Known(RegistryState state, ContextId key)
+    {
+        if (state.ById.TryGetValue(key, out var versions) && _responses.TryGetValue(versions[0], out var cached))
+        {
+            return cached;
+        }
+
+        return null;
+    }
+
+    private RegisteredSchema GetOrCacheResponse(RegistryState state, SchemaVersion version) =>
+        _responses.GetValue(version, key => Describe(state, key) with { Subject = null, Version = null });
 
     // Separate methods, because a lambda would make the callers above allocate even on the path that does not use it.
     private Task<RegisteredSchema> ReadAsync(ContextId key, CancellationToken cancellation) =>
@@ -202,26 +229,26 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     /// <summary>Responds from memory if the schema is known, because the schema of an id never changes.</summary>
     private Task<RegisteredSchema> ReadAsync(
-        Func<RegistryState, ContextId?> find, Func<Task<RegistryState>> readNewest, Func<Exception> notFound, CancellationToken cancellation) =>
+        Func<RegistryState, ContextId?> findId, Func<Task<RegistryState>> readNewest, Func<Exception> notFound, CancellationToken cancellation) =>
         RespondAsync(
             async () =>
             {
                 var state = Log.State;
-                if (find(state) is null)
+                if (findId(state) is null)
                 {
                     state = await readNewest();
                 }
 
-                var version = state.ById[find(state) ?? throw notFound()][0];
-                return _responses.GetValue(version, schemaVersion => Describe(state, schemaVersion) with { Subject = null, Version = null });
+                var id = findId(state) ?? throw notFound();
+                return GetOrCacheResponse(state, state.ById[id][0]);
             },
-        cancellation);
+            cancellation);
 
     private static string Resolve(RegistryState state, string subject, Action<string>? check)
     {
-        var found = state.Resolve(SubjectName.Qualify(null, subject));
-        check?.Invoke(found);
-        return found;
+        var resolved = state.Resolve(SubjectName.Qualify(null, subject));
+        check?.Invoke(resolved);
+        return resolved;
     }
 
     private RegisteredSchema Describe(RegistryState state, SchemaVersion version) =>
@@ -230,11 +257,11 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             Rules = SchemaRules.Of(version.Metadata, version.RuleSet),
         };
 
-    private static async Task<T> RespondAsync<T>(Func<Task<T>> response, CancellationToken cancellation)
+    private static async Task<T> RespondAsync<T>(Func<Task<T>> operation, CancellationToken cancellation)
     {
         try
         {
-            return await response();
+            return await operation();
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -61,10 +61,11 @@ internal static class RegistryErrors
 
     public static RejectedException InvalidMode(string reason) => new(42204, reason);
 
-    public static RejectedException UnknownMode(string? mode) =>
-        InvalidMode(
-            $"{(mode is null ? "The field 'mode' is missing" : $"'{mode}' is no mode")}. "
-                + "Give IMPORT, FORWARD, READONLY, READONLY_OVERRIDE or READWRITE.");
+    public static RejectedException UnknownMode(string? mode)
+    {
+        var problem = mode is null ? "The field 'mode' is missing" : $"'{mode}' is no mode";
+        return InvalidMode($"{problem}. Give IMPORT, FORWARD, READONLY, READONLY_OVERRIDE or READWRITE.");
+    }
 
     public static RejectedException NotPermitted(string reason) => new(42205, reason);
 

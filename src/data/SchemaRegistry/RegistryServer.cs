@@ -41,8 +41,9 @@ public sealed class RegistryServer : IAsyncDisposable
     public (int Subjects, int Schemas) Count()
     {
         var state = _registry.Log.State;
-        return (state.Subjects.Keys.Count(subject => state.LiveVersionsOf(subject).Any()),
-            state.ById.Values.Count(versions => versions.Exists(version => !version.Deleted)));
+        var subjects = state.Subjects.Keys.Count(subject => state.LiveVersionsOf(subject).Any());
+        var schemas = state.ById.Values.Count(versions => versions.Exists(version => !version.Deleted));
+        return (subjects, schemas);
     }
 
     /// <param name="client">The cluster's client. The caller disposes it after the registry.</param>

@@ -12,7 +12,15 @@ internal static class SchemaTypes
 
     public static IReadOnlyList<string> All { get; } = [.. Formats.Keys];
 
-    public static SchemaFormat? Find(string? name) => Formats.TryGetValue(string.IsNullOrEmpty(name) ? Avro : name, out var format) ? format : null;
+    public static SchemaFormat? Find(string? name)
+    {
+        if (string.IsNullOrEmpty(name))
+        {
+            return SchemaFormat.Avro;
+        }
+
+        return Formats.TryGetValue(name, out var format) ? format : null;
+    }
 
     /// <summary>The type's name in records and responses; null for Avro, which is omitted there.</summary>
     public static string? Written(SchemaFormat format) => format == SchemaFormat.Avro ? null : Formats.First(pair => pair.Value == format).Key;

@@ -72,8 +72,15 @@ internal sealed record SchemaResponse
     public bool? Deleted { get; init; }
 
     /// <summary>The response to a registration.</summary>
-    public static SchemaResponse Registered(SchemaVersion version, bool isFull) =>
-        isFull ? OfVersion(version, isFull) with { Subject = null } : new SchemaResponse { Id = version.Id };
+    public static SchemaResponse Registered(SchemaVersion version, bool isFull)
+    {
+        if (!isFull)
+        {
+            return new SchemaResponse { Id = version.Id };
+        }
+
+        return OfVersion(version, isFull) with { Subject = null };
+    }
 
     /// <summary>A version of a subject.</summary>
     public static SchemaResponse OfVersion(SchemaVersion version, bool isFull) => OfId(version, isFull) with
@@ -85,15 +92,20 @@ internal sealed record SchemaResponse
     };
 
     /// <summary>The schema of an id.</summary>
-    public static SchemaResponse OfId(SchemaVersion version, bool isFull) => new()
+    public static SchemaResponse OfId(SchemaVersion version, bool isFull)
     {
-        Guid = isFull ? SchemaGuid.Of(version) : null,
-        SchemaType = isFull ? version.Type : version.SchemaType,
-        References = version.References,
-        Metadata = version.Metadata,
-        RuleSet = version.RuleSet,
-        Schema = version.Schema,
-    };
+        Guid? guid = isFull ? SchemaGuid.Of(version) : null;
+        var schemaType = isFull ? version.Type : version.SchemaType;
+        return new SchemaResponse
+        {
+            Guid = guid,
+            SchemaType = schemaType,
+            References = version.References,
+            Metadata = version.Metadata,
+            RuleSet = version.RuleSet,
+            Schema = version.Schema,
+        };
+    }
 }
 
 /// <param name="Messages">Null unless the client asks for them.</param>

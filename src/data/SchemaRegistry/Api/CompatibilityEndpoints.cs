@@ -10,23 +10,31 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
 {
     public void Map(RegistryRoutes routes)
     {
-        routes.Post("/compatibility/subjects/{subject}/versions", context => CheckAsync(context, (state, subject) => state.LiveVersionsOf(subject)));
-        routes.Post("/compatibility/subjects/{subject}/versions/{version}", context =>
-        {
-            var version = VersionNumber.Parse(context.PathValue("version")!);
-            return CheckAsync(context, (state, subject) =>
-                version == VersionNumber.Latest
-                    ? state.LiveVersionsOf(subject).TakeLast(1)
-                    : [VersionNumber.Find(state, subject, version, withDeleted: false)]);
-        });
+        routes.Post("/compatibility/subjects/{subject}/versions", CheckAgainstAllVersionsAsync);
+        routes.Post("/compatibility/subjects/{subject}/versions/{version}", CheckAgainstVersionAsync);
     }
 
-    private async Task CheckAsync(HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> choose)
+    private Task CheckAgainstAllVersionsAsync(HttpContext context) =>
+        CheckAsync(context, (state, subject) => state.LiveVersionsOf(subject));
+
+    private Task CheckAgainstVersionAsync(HttpContext context)
+    {
+        var version = VersionNumber.Parse(context.PathValue("version")!);
+        if (version == VersionNumber.Latest)
+        {
+            return CheckAsync(context, (state, subject) => state.LiveVersionsOf(subject).TakeLast(1));
+        }
+
+        return CheckAsync(
+            context, (state, subject) => [VersionNumber.Find(state, subject, version, withDeleted: false)]);
+    }
+
+    private async Task CheckAsync(HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> selectVersions)
     {
         var request = context.WithSeenReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var state = await log.ReadAsync(context.RequestAborted);
         var subject = context.Subject(state, Operation.Describe);
-        var previous = choose(state, subject);
+        var previous = selectVersions(state, subject);
         var isVerbose = context.Flag("verbose");
         IReadOnlyList<string> problems;
         try
@@ -39,7 +47,8 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
             problems = [e.Message];
         }
 
-        await context.WriteJsonAsync(
-            new CompatibilityResponse(problems.Count == 0, isVerbose ? problems : null), RegistryJson.Relaxed.CompatibilityResponse);
+        var messages = isVerbose ? problems : null;
+        var response = new CompatibilityResponse(IsCompatible: problems.Count == 0, messages);
+        await context.WriteJsonAsync(response, RegistryJson.Relaxed.CompatibilityResponse);
     }
 }

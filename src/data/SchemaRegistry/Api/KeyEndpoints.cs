@@ -8,6 +8,7 @@ using Milena.Security;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>Paths below <c>/dek-registry</c>. The registry sees data keys only in encrypted form.</summary>
+/// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that wraps it.</remarks>
 internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 {
     private const string Keks = "/dek-registry/v1/keks";
@@ -40,36 +41,48 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private static KeyAction DeletionOf(HttpContext context) => context.Flag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
 
-    /// <summary>The subject whose rights count. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
+    /// <summary>The subject whose ACLs apply. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
     private static string WithoutOwner(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
 
     private static DekPath PathOf(HttpContext context, Operation operation)
     {
         var subject = SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!);
         context.Require(operation, WithoutOwner(subject));
-        return new DekPath(
-            NameOf(context), subject, KeyChanges.AlgorithmOf(context.Query("algorithm")),
-            context.PathValue("version") is { } version ? VersionNumber.Parse(version) : null);
+        var algorithm = KeyChanges.AlgorithmOf(context.Query("algorithm"));
+        int? version = context.PathValue("version") is { } text ? VersionNumber.Parse(text) : null;
+        return new DekPath(NameOf(context), subject, algorithm, version);
     }
 
     private async Task ListKeksAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         var prefixes = context.Queries("subjectPrefix");
-        var keks = state.Keks.Where(kek => (context.Flag("deleted") || kek.Value.Deleted != true)
-            && (prefixes.Count == 0
-                || SubjectsOf(context, state, kek.Key).Any(subject => prefixes.Any(prefix => subject.StartsWith(prefix, StringComparison.Ordinal)))));
-        await context.WriteJsonAsync(context.Page(keks.Select(kek => kek.Key)), RegistryJson.Relaxed.IReadOnlyListString);
+        var includeDeleted = context.Flag("deleted");
+        var names = state.Keks.Where(kek => includeDeleted || kek.Value.Deleted != true).Select(kek => kek.Key);
+        if (prefixes.Count > 0)
+        {
+            names = names.Where(name => SubjectsOf(context, state, name).Any(HasRequestedPrefix));
+        }
+
+        await context.WriteJsonAsync(context.Page(names), RegistryJson.Relaxed.IReadOnlyListString);
+
+        bool HasRequestedPrefix(string subject) =>
+            prefixes.Any(prefix => subject.StartsWith(prefix, StringComparison.Ordinal));
     }
 
-    private async Task GetKekAsync(HttpContext context) => await context.WriteJsonAsync(
-        KeyChanges.FindKek(await log.ReadAsync(context.RequestAborted), NameOf(context), context.Flag("deleted")), RegistryJson.Relaxed.Kek);
+    private async Task GetKekAsync(HttpContext context)
+    {
+        var state = await log.ReadAsync(context.RequestAborted);
+        var kek = KeyChanges.FindKek(state, NameOf(context), context.Flag("deleted"));
+        await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
+    }
 
     private async Task WriteKekAsync(HttpContext context, Func<KeyState, Kek, WriteDecision<Kek>> decide)
     {
         context.Require(Operation.Alter, subject: null);
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.Kek);
-        await context.WriteJsonAsync(await log.WriteAsync(state => decide(state, request), context.RequestAborted), RegistryJson.Relaxed.Kek);
+        var kek = await log.WriteAsync(state => decide(state, request), context.RequestAborted);
+        await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
     }
 
     private async Task ChangeKekAsync(HttpContext context, KeyAction action)
@@ -88,6 +101,7 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task ListSubjectsAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
+        // This rejects an unknown KEK.
         KeyChanges.FindKek(state, NameOf(context), context.Flag("deleted"));
         await context.WriteJsonAsync(
             context.Page(SubjectsOf(context, state, NameOf(context)).Order(StringComparer.Ordinal)), RegistryJson.Relaxed.IReadOnlyListString);
@@ -96,8 +110,13 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task CreateDekAsync(HttpContext context)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.Dek);
-        var subject = SubjectName.Qualify(
-            context.PathValue("context"), context.PathValue("subject") ?? request.Subject ?? throw KeyChanges.Invalid("subject"));
+        var subjectName = context.PathValue("subject") ?? request.Subject;
+        if (subjectName is null)
+        {
+            throw KeyChanges.Invalid("subject");
+        }
+
+        var subject = SubjectName.Qualify(context.PathValue("context"), subjectName);
         context.Require(Operation.Write, WithoutOwner(subject));
         if (context.Flag("rewrap"))
         {
@@ -134,7 +153,12 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         var path = PathOf(context, Operation.Describe);
         var state = await log.ReadAsync(context.RequestAborted);
         var deks = KeyChanges.FindDeks(state, path with { Version = path.Version ?? 1 }, context.Flag("deleted"));
-        await context.WriteJsonAsync(deks is [var dek] ? dek : throw KeyChanges.NotFound(path.Subject), RegistryJson.Relaxed.Dek);
+        if (deks is not [var dek])
+        {
+            throw KeyChanges.NotFound(path.Subject);
+        }
+
+        await context.WriteJsonAsync(dek, RegistryJson.Relaxed.Dek);
     }
 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)

@@ -27,12 +27,17 @@ internal static class RegistryRequest
         state.Resolve(SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!));
 
     /// <summary>Finds a version under the subject in the path, or, if the options say so, under its name in another context.</summary>
-    /// <remarks>Milena's serializers turn the second off with a header: they would write an id that means another schema to their readers.</remarks>
+    /// <remarks>Milena's serializers disable the search with a header, because an id from another context means another schema to their readers.</remarks>
     public static SchemaVersion FindInContexts(
         this HttpContext context, RegistryState state, RegistryOptions options, Func<string, SchemaVersion> find)
     {
         var subject = context.Subject(state, Operation.Describe);
-        return options.SearchesContexts && !context.WantsOwnContext() ? OtherContexts.Find(state, subject, find) : find(subject);
+        if (options.SearchesContexts && !context.WantsOwnContext())
+        {
+            return OtherContexts.Find(state, subject, find);
+        }
+
+        return find(subject);
     }
 
     public static bool WantsOwnContext(this HttpContext context) => context.Request.Headers.ContainsKey("Milena-Own-Context");
@@ -43,7 +48,9 @@ internal static class RegistryRequest
     {
         var reader = context.Request.BodyReader;
         var start = await reader.ReadAtLeastAsync(2, context.RequestAborted);
-        var encoding = start.Buffer.Slice(0, Math.Min(2, start.Buffer.Length)).ToArray() switch
+        var firstBytes = start.Buffer.Slice(0, Math.Min(2, start.Buffer.Length)).ToArray();
+        // UTF-16 shows as a byte-order mark, or as the zero byte of the first character, which is ASCII in JSON.
+        var encoding = firstBytes switch
         {
             [0xFF, 0xFE] or [not 0, 0] => Encoding.Unicode,
             [0xFE, 0xFF] or [0, not 0] => Encoding.BigEndianUnicode,
@@ -51,7 +58,13 @@ internal static class RegistryRequest
         };
         reader.AdvanceTo(start.Buffer.Start);
         // The reader has taken the first bytes from the body's stream, so the rest must be read through it too.
-        context.Request.Body = encoding is null ? reader.AsStream() : Encoding.CreateTranscodingStream(reader.AsStream(), encoding, Encoding.UTF8);
+        var body = reader.AsStream();
+        if (encoding is not null)
+        {
+            body = Encoding.CreateTranscodingStream(body, encoding, Encoding.UTF8);
+        }
+
+        context.Request.Body = body;
         return await context.ReadJsonAsync(type);
     }
 
@@ -59,12 +72,14 @@ internal static class RegistryRequest
     /// <inheritdoc cref="Subject" path="/*[self::param or self::exception]"/>
     public static string? Level(this HttpContext context, Operation operation)
     {
-        var level = SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject") ?? "") is { Length: > 0 } given ? given : null;
+        var name = SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject") ?? "");
+        var level = string.IsNullOrEmpty(name) ? null : name;
         context.Require(operation, level);
         return level;
     }
 
-    /// <summary>The context of the id in the path: that of the path or of the subject in the query, or one where its namesake has the id.</summary>
+    /// <summary>The context in which to look up the path's schema id: that of the path, or of the query's subject.</summary>
+    /// <remarks>If contexts are searched, it may be another one, in which a subject of the same name has the id.</remarks>
     public static string IdContext(this HttpContext context, RegistryState state, RegistryOptions options)
     {
         if (context.PathValue("context") is null && context.Query("subject") is null)
@@ -73,14 +88,26 @@ internal static class RegistryRequest
         }
 
         var subject = context.QueriedSubject(state);
-        return options.SearchesContexts ? OtherContexts.IdOf(state, subject, context.Id()).Context : SubjectName.ContextOf(subject);
+        if (options.SearchesContexts)
+        {
+            return OtherContexts.IdOf(state, subject, context.Id()).Context;
+        }
+
+        return SubjectName.ContextOf(subject);
     }
 
     /// <summary>Whether records that are not in this state yet could give the id in the path another context.</summary>
-    public static bool IsIdContextOpen(this HttpContext context, RegistryState state, RegistryOptions options) =>
-        options.SearchesContexts && context.Query("subject") is not null && context.QueriedSubject(state) is var subject
-        && SubjectName.ContextOf(subject) == SubjectName.DefaultContext
-        && !state.VersionsOf(subject).Values.Any(version => version.Id == context.Id());
+    public static bool IsIdContextOpen(this HttpContext context, RegistryState state, RegistryOptions options)
+    {
+        if (!options.SearchesContexts || context.Query("subject") is null)
+        {
+            return false;
+        }
+
+        var subject = context.QueriedSubject(state);
+        return SubjectName.ContextOf(subject) == SubjectName.DefaultContext
+            && !state.VersionsOf(subject).Values.Any(version => version.Id == context.Id());
+    }
 
     public static int Id(this HttpContext context)
     {
@@ -92,9 +119,16 @@ internal static class RegistryRequest
         return id;
     }
 
-    public static string? Query(this HttpContext context, string name) =>
+    public static string? Query(this HttpContext context, string name)
+    {
         // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.
-        context.Request.QueryString.HasValue && context.Request.Query.TryGetValue(name, out var values) ? (string?)values : null;
+        if (context.Request.QueryString.HasValue && context.Request.Query.TryGetValue(name, out var values))
+        {
+            return values;
+        }
+
+        return null;
+    }
 
     /// <summary>All values of a parameter that may come several times.</summary>
     public static IReadOnlyList<string> Queries(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
@@ -106,24 +140,47 @@ internal static class RegistryRequest
         || !context.Request.Headers.UserAgent.ToString().StartsWith("Java/", StringComparison.Ordinal);
 
     /// <summary>The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for none.</summary>
-    public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version) =>
-        context.Queries("findTags") is { Count: > 0 } tags
-            ? InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags)
-            : null;
+    public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version)
+    {
+        var tags = context.Queries("findTags");
+        if (tags.Count == 0)
+        {
+            return null;
+        }
+
+        return InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags);
+    }
 
     public static bool Flag(this HttpContext context, string name) => "true".Equals(context.Query(name), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The part of a list that <c>offset</c> and <c>limit</c> select. A limit below 1 means no limit.</summary>
-    public static IReadOnlyList<T> Page<T>(this HttpContext context, IEnumerable<T> all) =>
-        [.. all.Skip(context.Number("offset") ?? 0).Take(context.Number("limit") is { } limit and > 0 ? limit : int.MaxValue)];
+    public static IReadOnlyList<T> Page<T>(this HttpContext context, IEnumerable<T> all)
+    {
+        var page = all.Skip(context.Number("offset") ?? 0);
+        if (context.Number("limit") is { } limit and > 0)
+        {
+            page = page.Take(limit);
+        }
+
+        return [.. page];
+    }
 
     private static string QueriedSubject(this HttpContext context, RegistryState state) =>
         state.Resolve(SubjectName.Qualify(context.PathValue("context"), context.Query("subject") ?? ""));
 
-    private static int? Number(this HttpContext context, string name) =>
-        context.Query(name) is { Length: > 0 } text
-            ? int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-                ? number
-                : throw new RejectedException(StatusCodes.Status400BadRequest, $"'{text}' is no number for {name}.")
-            : null;
+    private static int? Number(this HttpContext context, string name)
+    {
+        var text = context.Query(name);
+        if (string.IsNullOrEmpty(text))
+        {
+            return null;
+        }
+
+        if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new RejectedException(StatusCodes.Status400BadRequest, $"'{text}' is no number for {name}.");
+        }
+
+        return number;
+    }
 }

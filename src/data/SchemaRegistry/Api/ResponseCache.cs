@@ -15,8 +15,8 @@ namespace Milena.SchemaRegistry.Api;
 /// <param name="Request">The client must see the subjects that it references.</param>
 internal sealed record CacheCondition(string Subject, Operation? Operation, SchemaRequest? Request = null);
 
-/// <summary>Repeats the responses to requests that change nothing, without parsing them again. Thread-safe.</summary>
-/// <remarks>Responses belong to one state, so any record in the topic ends them all. Permissions are checked for each request.</remarks>
+/// <summary>Caches the responses to requests that change nothing, so that a repeated request is not parsed again. Thread-safe.</summary>
+/// <remarks>Responses belong to one state, so any new record in the topic invalidates them all. Permissions are checked for each request.</remarks>
 internal sealed class ResponseCache(RegistryLog log)
 {
     private const int MaxBytes = 8 << 20;
@@ -36,7 +36,8 @@ internal sealed class ResponseCache(RegistryLog log)
         var json = JsonSerializer.SerializeToUtf8Bytes(response, RegistryJson.Relaxed.SchemaResponse);
         if (condition is not null && json.Length <= MaxResponseBytes && context.Features.Get<Key>() is { } key)
         {
-            _byState.GetOrAdd(state, static _ => new(MaxBytes)).Add(key, new Entry(json, condition), EntryBytes + key.Bytes + json.Length);
+            var entries = _byState.GetOrAdd(state, static _ => new(MaxBytes));
+            entries.Add(key, new Entry(json, condition), EntryBytes + key.Bytes + json.Length);
         }
 
         return context.WriteAsync(json);
@@ -47,15 +48,18 @@ internal sealed class ResponseCache(RegistryLog log)
         var request = context.Request;
         var key = new Key((request.Path.Value!, request.QueryString.Value ?? "", context.TakesFullResponses(), context.WantsOwnContext()), body);
         var state = log.State;
-        if (_byState.TryGetValue(state, out var entries)
-            && entries.TryGet(key, out var entry)
-            && (entry.Condition.Operation is null || ReferenceEquals(await log.TryReadNewestAsync(), state))
-            && Authorize(context, entry.Condition))
+        if (_byState.TryGetValue(state, out var entries) && entries.TryGet(key, out var entry))
         {
-            await context.WriteAsync(entry.Json);
-            return true;
+            var isImmutable = entry.Condition.Operation is null;
+            var isCurrent = isImmutable || ReferenceEquals(await log.TryReadNewestAsync(), state);
+            if (isCurrent && Authorize(context, entry.Condition))
+            {
+                await context.WriteAsync(entry.Json);
+                return true;
+            }
         }
 
+        // WriteAsync caches the handler's response under this key.
         context.Features.Set(key);
         return false;
     }
@@ -83,7 +87,7 @@ internal sealed class ResponseCache(RegistryLog log)
     /// <summary>All that a response depends on in its request. No path is cached for two methods.</summary>
     private sealed record Key((string Path, string Query, bool IsFull, bool WantsOwnContext) Head, byte[] Body)
     {
-        /// <summary>With the copies in UTF-16 that the entry's condition holds.</summary>
+        /// <summary>An estimate of its memory, including the UTF-16 copies that the entry's condition holds.</summary>
         public int Bytes => 4 * (Head.Path.Length + Head.Query.Length + Body.Length);
 
         public bool Equals(Key? other) => other is not null && Head == other.Head && Body.AsSpan().SequenceEqual(other.Body);

@@ -15,7 +15,7 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         routes.Get("/schemas", ListAsync);
         routes.Get("/schemas/types", context => context.WriteJsonAsync(SchemaTypes.All, RegistryJson.Relaxed.IReadOnlyListString));
         routes.Get("/schemas/ids/{id}", GetAsync, cache.Handler);
-        routes.Get("/schemas/ids/{id}/schema", async context => await context.WriteTextAsync((await ReadAsync(context)).Version.Schema));
+        routes.Get("/schemas/ids/{id}/schema", GetSchemaTextAsync);
         routes.Get("/schemas/ids/{id}/subjects", ListSubjectsAsync);
         routes.Get("/schemas/ids/{id}/versions", ListVersionsAsync);
         routes.Get("/schemas/guids/{guid}", GetByGuidAsync);
@@ -27,20 +27,28 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         var (state, version) = await ReadAsync(context);
         var id = IdOf(context, state);
         // A client that sees only some of the id's subjects may get another version than the others.
-        var isForAll = Choose(context, state, id, state.ById[id]).Key == version.Key;
+        var isSameForAllClients = Choose(context, state, id, state.ById[id]).Key == version.Key;
         var isFull = context.TakesFullResponses();
-        var isOfSubject = isFull && context.Query("subject") is not null;
-        await cache.WriteAsync(
-            context,
-            SchemaResponse.OfId(version, isFull) with
-            {
-                Subject = isOfSubject ? version.Subject : null,
-                Version = isOfSubject ? version.Version : null,
-                SchemaTags = context.FindTags(version),
-                MaxId = context.Flag("fetchMaxId") ? state.HighestIds.GetValueOrDefault(id.Context) : null,
-            },
-            state,
-            isForAll && !context.IsIdContextOpen(state, log.Options) ? new CacheCondition(version.Subject, Operation: null) : null);
+        int? maxId = context.Flag("fetchMaxId") ? state.HighestIds.GetValueOrDefault(id.Context) : null;
+        var response = SchemaResponse.OfId(version, isFull) with
+        {
+            SchemaTags = context.FindTags(version),
+            MaxId = maxId,
+        };
+        if (isFull && context.Query("subject") is not null)
+        {
+            response = response with { Subject = version.Subject, Version = version.Version };
+        }
+
+        var isCacheable = isSameForAllClients && !context.IsIdContextOpen(state, log.Options);
+        var condition = isCacheable ? new CacheCondition(version.Subject, Operation: null) : null;
+        await cache.WriteAsync(context, response, state, condition);
+    }
+
+    private async Task GetSchemaTextAsync(HttpContext context)
+    {
+        var (_, version) = await ReadAsync(context);
+        await context.WriteTextAsync(version.Schema);
     }
 
     private async Task GetByGuidAsync(HttpContext context)
@@ -53,39 +61,53 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         }
 
         var version = context.Seen(state.ById[id])[0];
-        await context.WriteJsonAsync(
-            SchemaResponse.OfId(reader.ReadAs(state, version, context.Query("format")), context.TakesFullResponses()) with { Guid = guid },
-            RegistryJson.Relaxed.SchemaResponse);
+        var formatted = reader.ReadAs(state, version, context.Query("format"));
+        var response = SchemaResponse.OfId(formatted, context.TakesFullResponses()) with { Guid = guid };
+        await context.WriteJsonAsync(response, RegistryJson.Relaxed.SchemaResponse);
     }
 
     private async Task ListIdsAsync(HttpContext context)
     {
         var guid = GuidOf(context);
         var state = await log.ReadAsync(context.RequestAborted);
-        await context.WriteJsonAsync(
-            [.. state.IdsOf(guid).Where(id => context.Caller() is null || state.ById[id].Exists(version => context.MaySee(version.Subject)))],
-            RegistryJson.Relaxed.IReadOnlyListContextId);
+        var ids = state.IdsOf(guid);
+        if (context.Caller() is not null)
+        {
+            ids = ids.Where(id => state.ById[id].Exists(version => context.MaySee(version.Subject)));
+        }
+
+        await context.WriteJsonAsync([.. ids], RegistryJson.Relaxed.IReadOnlyListContextId);
     }
 
-    private async Task ListSubjectsAsync(HttpContext context) =>
-        await context.WriteJsonAsync(
-            context.Page((await UsesAsync(context)).Select(version => version.Subject).Distinct()), RegistryJson.Relaxed.IReadOnlyListString);
+    private async Task ListSubjectsAsync(HttpContext context)
+    {
+        var versions = await UsesAsync(context);
+        var subjects = versions.Select(version => version.Subject).Distinct();
+        await context.WriteJsonAsync(context.Page(subjects), RegistryJson.Relaxed.IReadOnlyListString);
+    }
 
-    private async Task ListVersionsAsync(HttpContext context) =>
-        await context.WriteJsonAsync(
-            context.Page((await UsesAsync(context)).Select(version => version.Key)), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
+    private async Task ListVersionsAsync(HttpContext context)
+    {
+        var versions = await UsesAsync(context);
+        var keys = versions.Select(version => version.Key);
+        await context.WriteJsonAsync(context.Page(keys), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
+    }
 
     private async Task ListAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var matches = SubjectFilter.Of(context);
+        var matchesPrefix = SubjectFilter.Of(context);
         var withDeleted = context.Flag("deleted");
         var latestOnly = context.Flag("latestOnly");
         var isFull = context.TakesFullResponses();
-        var aliases = (context.Flag("aliases") ? state.Configs.Keys : [])
-            .Where(name => state.Resolve(name) != name && matches(name) && context.MaySee(name))
-            .Order(StringComparer.Ordinal).ToLookup(state.Resolve);
-        var versions = state.Subjects.Where(subject => (matches(subject.Key) || aliases.Contains(subject.Key)) && context.MaySee(subject.Key))
+        var aliasCandidates = context.Flag("aliases") ? state.Configs.Keys : [];
+        var aliasesByTarget = aliasCandidates
+            .Where(name => state.Resolve(name) != name && matchesPrefix(name) && context.MaySee(name))
+            .Order(StringComparer.Ordinal)
+            .ToLookup(state.Resolve);
+        var versions = state.Subjects
+            .Where(subject => matchesPrefix(subject.Key) || aliasesByTarget.Contains(subject.Key))
+            .Where(subject => context.MaySee(subject.Key))
             .SelectMany(subject =>
             {
                 var listed = subject.Value.Values.Where(version => withDeleted || !version.Deleted);
@@ -96,19 +118,27 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
             versions = versions.Where(version => HasRule(version, type));
         }
 
-        await context.WriteJsonAsync(
-            [.. context.Page(versions).Select(version => SchemaResponse.OfVersion(version, isFull) with
-            {
-                Aliases = aliases.Contains(version.Subject) ? [.. aliases[version.Subject]] : null,
-            })],
-            RegistryJson.Relaxed.IReadOnlyListSchemaResponse);
+        var responses = context.Page(versions).Select(version => SchemaResponse.OfVersion(version, isFull) with
+        {
+            Aliases = aliasesByTarget.Contains(version.Subject) ? [.. aliasesByTarget[version.Subject]] : null,
+        });
+        await context.WriteJsonAsync([.. responses], RegistryJson.Relaxed.IReadOnlyListSchemaResponse);
     }
 
     /// <summary>Disabled rules count too.</summary>
-    public static bool HasRule(SchemaVersion version, string type) =>
-        version.RuleSet is { ValueKind: JsonValueKind.Object } set
-        && set.EnumerateObject().Where(list => list.Value.ValueKind == JsonValueKind.Array).SelectMany(list => list.Value.EnumerateArray())
-            .Any(rule => rule.ValueKind == JsonValueKind.Object && rule.TryGetProperty("type", out var own) && own.ToString() == type);
+    public static bool HasRule(SchemaVersion version, string type)
+    {
+        if (version.RuleSet is not { ValueKind: JsonValueKind.Object } ruleSet)
+        {
+            return false;
+        }
+
+        var rules = ruleSet.EnumerateObject()
+            .Where(list => list.Value.ValueKind == JsonValueKind.Array)
+            .SelectMany(list => list.Value.EnumerateArray())
+            .Where(rule => rule.ValueKind == JsonValueKind.Object);
+        return rules.Any(rule => rule.TryGetProperty("type", out var ruleType) && ruleType.ToString() == type);
+    }
 
     private async Task<IEnumerable<SchemaVersion>> UsesAsync(HttpContext context)
     {
@@ -135,16 +165,23 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
             id = IdOf(context, state);
         }
 
-        var versions = context.Seen(state.ById.GetValueOrDefault(id) ?? throw RegistryErrors.SchemaNotFound(id.Id));
-        return (state, reader.ReadAs(state, Choose(context, state, id, versions), context.Query("format")));
+        var versions = state.ById.GetValueOrDefault(id) ?? throw RegistryErrors.SchemaNotFound(id.Id);
+        var version = Choose(context, state, id, context.Seen(versions));
+        return (state, reader.ReadAs(state, version, context.Query("format")));
     }
 
     /// <summary>The version under the subject in the query, or else the first.</summary>
     private static SchemaVersion Choose(HttpContext context, RegistryState state, ContextId id, ImmutableList<SchemaVersion> versions)
     {
-        var subject = context.Query("subject") is { } name ? state.Resolve(SubjectName.Qualify(context.PathValue("context"), name)) : null;
-        var named = subject is null ? null : versions.Find(version => version.Subject == subject || version.Subject == $":{id.Context}:{subject}");
-        return named ?? versions[0];
+        if (context.Query("subject") is not { } name)
+        {
+            return versions[0];
+        }
+
+        var subject = state.Resolve(SubjectName.Qualify(context.PathValue("context"), name));
+        var match = versions.Find(
+            version => version.Subject == subject || version.Subject == $":{id.Context}:{subject}");
+        return match ?? versions[0];
     }
 
     private ContextId IdOf(HttpContext context, RegistryState state) => new(context.IdContext(state, log.Options), context.Id());

@@ -21,10 +21,14 @@ internal sealed class ServerEndpoints(RegistryLog log)
         routes.Get("/associations/resources/{namespace}/{resource}", WriteNoAssociationsAsync);
         routes.Get("/v1/metadata/id", GetIdAsync);
         routes.Get("/v1/metadata/deployment", context => context.WriteJsonAsync(new DeploymentResponse([]), RegistryJson.Relaxed.DeploymentResponse));
-        routes.Get("/v1/metadata/version", context =>
-            context.WriteJsonAsync(
-                new MetadataVersionResponse(typeof(ServerEndpoints).Assembly.GetName().Version!.ToString(3), ""),
-                RegistryJson.Relaxed.MetadataVersionResponse));
+        routes.Get("/v1/metadata/version", GetServerVersionAsync);
+    }
+
+    private static Task GetServerVersionAsync(HttpContext context)
+    {
+        var version = typeof(ServerEndpoints).Assembly.GetName().Version!.ToString(3);
+        var response = new MetadataVersionResponse(version, CommitId: "");
+        return context.WriteJsonAsync(response, RegistryJson.Relaxed.MetadataVersionResponse);
     }
 
     private async Task ListContextsAsync(HttpContext context)

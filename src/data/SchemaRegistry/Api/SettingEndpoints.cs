@@ -25,9 +25,16 @@ internal sealed class SettingEndpoints(RegistryLog log)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         var level = context.Level(Operation.Describe);
-        var config = level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal")
-            ? Levels.ConfigOf(state, level)
-            : state.Configs.GetValueOrDefault(level) ?? throw RegistryErrors.NoSubjectConfig(level);
+        SubjectConfig config;
+        if (level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal"))
+        {
+            config = Levels.ConfigOf(state, level);
+        }
+        else
+        {
+            config = state.Configs.GetValueOrDefault(level) ?? throw RegistryErrors.NoSubjectConfig(level);
+        }
+
         await WriteAsync(context, config);
     }
 
@@ -35,7 +42,9 @@ internal sealed class SettingEndpoints(RegistryLog log)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.JsonElement);
         var level = ValidLevel(context);
-        var config = SettingChanges.AsRequest(await log.WriteAsync(state => SettingChanges.SetConfig(state, level, request), context.RequestAborted));
+        var stored = await log.WriteAsync(
+            state => SettingChanges.SetConfig(state, level, request), context.RequestAborted);
+        var config = SettingChanges.AsRequest(stored);
         ChangeLog.Configured(log.Logger, NameOf(level), config.ToJsonString());
         await context.WriteJsonAsync(config, RegistryJson.Relaxed.JsonObject);
     }
@@ -52,9 +61,16 @@ internal sealed class SettingEndpoints(RegistryLog log)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         var level = context.Level(Operation.Describe);
-        var mode = level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal")
-            ? Levels.ModeOf(state, level)
-            : state.Modes.GetValueOrDefault(level)?.Mode ?? throw RegistryErrors.NoSubjectMode(level);
+        string mode;
+        if (level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal"))
+        {
+            mode = Levels.ModeOf(state, level);
+        }
+        else
+        {
+            mode = state.Modes.GetValueOrDefault(level)?.Mode ?? throw RegistryErrors.NoSubjectMode(level);
+        }
+
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);
     }
 
@@ -77,8 +93,16 @@ internal sealed class SettingEndpoints(RegistryLog log)
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);
     }
 
-    private static string? ValidLevel(HttpContext context) =>
-        context.Level(Operation.Alter) is { } level ? SubjectName.IsValidLevel(level) ? level : throw RegistryErrors.InvalidSubject(level) : null;
+    private static string? ValidLevel(HttpContext context)
+    {
+        var level = context.Level(Operation.Alter);
+        if (level is not null && !SubjectName.IsValidLevel(level))
+        {
+            throw RegistryErrors.InvalidSubject(level);
+        }
+
+        return level;
+    }
 
     private static string NameOf(string? level) => level ?? "the default context";
 

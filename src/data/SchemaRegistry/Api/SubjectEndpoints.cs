@@ -30,12 +30,23 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var state = await log.ReadAsync(context.RequestAborted);
         var withDeleted = context.Flag("deleted");
         var onlyDeleted = context.Flag("deletedOnly");
-        var matches = SubjectFilter.Of(context);
-        var subjects = state.Subjects.Where(subject =>
-            matches(subject.Key)
-                && context.MaySee(subject.Key)
-                && (subject.Value.Values.All(version => version.Deleted) ? withDeleted || onlyDeleted : !onlyDeleted));
-        await context.WriteJsonAsync(context.Page(subjects.Select(subject => subject.Key)), RegistryJson.Relaxed.IReadOnlyListString);
+        var matchesPrefix = SubjectFilter.Of(context);
+        var subjects = state.Subjects
+            .Where(subject => matchesPrefix(subject.Key) && context.MaySee(subject.Key))
+            .Where(subject => MatchesDeletionFilter(subject.Value.Values))
+            .Select(subject => subject.Key);
+        await context.WriteJsonAsync(context.Page(subjects), RegistryJson.Relaxed.IReadOnlyListString);
+
+        bool MatchesDeletionFilter(IEnumerable<SchemaVersion> versions)
+        {
+            var isDeleted = versions.All(version => version.Deleted);
+            if (onlyDeleted)
+            {
+                return isDeleted;
+            }
+
+            return withDeleted || !isDeleted;
+        }
     }
 
     private async Task FindAsync(HttpContext context)
@@ -53,13 +64,19 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var state = await log.ReadAsync(context.RequestAborted);
         var subject = context.Subject(state, Operation.Describe);
         var withDeleted = context.Flag("deleted");
-        List<(string Key, string Value)> wanted = [.. context.Queries("key").Zip(context.Queries("value"))];
+        List<(string Key, string Value)> properties = [.. context.Queries("key").Zip(context.Queries("value"))];
         var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
-        var found = versions.Find(
-            version => version.Metadata is not null
-                && wanted.TrueForAll(entry => DataContract.PropertyOf(version.Metadata, entry.Key) == entry.Value))
-            ?? throw (versions.Count == 0 ? RegistryErrors.SubjectNotFound(subject) : RegistryErrors.SchemaNotInSubject(subject));
+        if (versions.Count == 0)
+        {
+            throw RegistryErrors.SubjectNotFound(subject);
+        }
+
+        var found = versions.Find(HasAllProperties) ?? throw RegistryErrors.SchemaNotInSubject(subject);
         await WriteAsync(context, state, found, reader.ReadAs(state, found, context.Query("format")).Schema);
+
+        bool HasAllProperties(SchemaVersion version) =>
+            version.Metadata is not null
+            && properties.TrueForAll(entry => DataContract.PropertyOf(version.Metadata, entry.Key) == entry.Value);
     }
 
     private async Task RegisterAsync(HttpContext context)
@@ -67,21 +84,27 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var request = context.WithSeenReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var normalize = context.Flag("normalize");
         var force = context.Flag("force");
-        RegistryState? unchanged = null;
+        RegistryState? unchangedState = null;
         var version = await log.RegisterAsync(
             current =>
             {
                 var decision = registration.Register(current, context.Subject(current, Operation.Write), request, normalize, force);
-                unchanged = decision.Records.Count == 0 ? current : null;
+                unchangedState = decision.Records.Count == 0 ? current : null;
                 return decision;
             },
             context.RequestAborted);
-        var state = unchanged ?? log.State;
-        await cache.WriteAsync(
-            context,
-            SchemaResponse.Registered(reader.ReadAs(state, version, context.Query("format")), context.TakesFullResponses()),
-            state,
-            unchanged is null ? null : new CacheCondition(context.NamedSubject(state), Operation.Write, request));
+        var state = unchangedState ?? log.State;
+        var formatted = reader.ReadAs(state, version, context.Query("format"));
+        var response = SchemaResponse.Registered(formatted, context.TakesFullResponses());
+
+        // Only a registration that wrote nothing is cached.
+        CacheCondition? condition = null;
+        if (unchangedState is not null)
+        {
+            condition = new CacheCondition(context.NamedSubject(state), Operation.Write, request);
+        }
+
+        await cache.WriteAsync(context, response, state, condition);
     }
 
     private async Task ChangeTagsAsync(HttpContext context)
@@ -96,12 +119,12 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task DeleteAsync(HttpContext context)
     {
         var permanent = context.Flag("permanent");
-        IReadOnlyList<int>? begun = null;
+        IReadOnlyList<int>? earlierAttempt = null;
         var deleted = await log.WriteAsync(
             state =>
             {
-                var change = Deletion.DeleteSubject(state, context.Subject(state, Operation.Delete), permanent, begun);
-                begun = change.Result;
+                var change = Deletion.DeleteSubject(state, context.Subject(state, Operation.Delete), permanent, earlierAttempt);
+                earlierAttempt = change.Result;
                 return change;
             },
             context.RequestAborted,
@@ -117,16 +140,25 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var withDeleted = onlyDeleted || context.Flag("deleted");
         var state = await log.ReadAsync(context.RequestAborted);
         var subject = context.Subject(state, Operation.Describe);
-        var all = state.VersionsOf(subject).Values;
-        if (!all.Any(version => withDeleted || !version.Deleted))
+        var versions = state.VersionsOf(subject).Values;
+        if (!versions.Any(version => withDeleted || !version.Deleted))
         {
             throw RegistryErrors.SubjectNotFound(subject);
         }
 
-        var versions = all.Where(version => asNegative || (version.Deleted ? withDeleted : !onlyDeleted));
-        await context.WriteJsonAsync(
-            context.Page(versions.Select(version => asNegative && version.Deleted ? -version.Version : version.Version)),
-            RegistryJson.Relaxed.IReadOnlyListInt32);
+        IEnumerable<int> numbers;
+        if (asNegative)
+        {
+            numbers = versions.Select(version => version.Deleted ? -version.Version : version.Version);
+        }
+        else
+        {
+            numbers = versions
+                .Where(version => version.Deleted ? withDeleted : !onlyDeleted)
+                .Select(version => version.Version);
+        }
+
+        await context.WriteJsonAsync(context.Page(numbers), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
     private async Task GetVersionAsync(HttpContext context)
@@ -135,7 +167,11 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         await WriteAsync(context, state, version, version.Schema);
     }
 
-    private async Task GetTextAsync(HttpContext context) => await context.WriteTextAsync((await ReadVersionAsync(context)).Version.Schema);
+    private async Task GetTextAsync(HttpContext context)
+    {
+        var (_, version) = await ReadVersionAsync(context);
+        await context.WriteTextAsync(version.Schema);
+    }
 
     private async Task DeleteVersionAsync(HttpContext context)
     {
@@ -150,8 +186,9 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task ListReferrersAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var version = VersionNumber.Find(
-            state, context.Subject(state, Operation.Describe), VersionNumber.Parse(context.PathValue("version")!), withDeleted: true);
+        var subject = context.Subject(state, Operation.Describe);
+        var number = VersionNumber.Parse(context.PathValue("version")!);
+        var version = VersionNumber.Find(state, subject, number, withDeleted: true);
         var ids = state.ReferrersOf(version).Where(other => !other.Deleted || context.Flag("deleted")).Select(other => other.Id).Distinct().Order();
         await context.WriteJsonAsync(context.Page(ids), RegistryJson.Relaxed.IReadOnlyListInt32);
     }

@@ -9,9 +9,9 @@ internal static class SubjectFilter
     public static Func<string, bool> Of(HttpContext context)
     {
         var prefix = context.Query("subjectPrefix");
-        if (context.PathValue("context") is { } own)
+        if (context.PathValue("context") is { } pathContext)
         {
-            prefix = SubjectName.Qualify(own, prefix ?? "");
+            prefix = SubjectName.Qualify(pathContext, prefix ?? "");
         }
 
         if (string.IsNullOrEmpty(prefix))
@@ -19,8 +19,12 @@ internal static class SubjectFilter
             return _ => true;
         }
 
-        return prefix.StartsWith(SubjectName.AnyContext, StringComparison.Ordinal)
-            ? subject => SubjectName.WithoutContext(subject).StartsWith(prefix[SubjectName.AnyContext.Length..], StringComparison.Ordinal)
-            : subject => subject.StartsWith(prefix, StringComparison.Ordinal);
+        if (prefix.StartsWith(SubjectName.AnyContext, StringComparison.Ordinal))
+        {
+            var namePrefix = prefix[SubjectName.AnyContext.Length..];
+            return subject => SubjectName.WithoutContext(subject).StartsWith(namePrefix, StringComparison.Ordinal);
+        }
+
+        return subject => subject.StartsWith(prefix, StringComparison.Ordinal);
     }
 }

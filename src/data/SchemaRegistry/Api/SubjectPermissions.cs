@@ -16,11 +16,23 @@ internal static class SubjectPermissions
     private static readonly string[] Endings = ["-key", "-value"];
 
     /// <param name="subject">A subject or a level of settings; null for the whole registry.</param>
-    public static Resource ResourceOf(string? subject) =>
-        subject is null || SubjectName.WithoutContext(subject) is not { Length: > 0 } name ? Resource.Cluster
-        : Array.Find(Endings, ending => name.Length > ending.Length && name.EndsWith(ending, StringComparison.Ordinal)) is { } known
-            ? Resource.Topic(name[..^known.Length])
-        : Resource.Topic(name);
+    public static Resource ResourceOf(string? subject)
+    {
+        if (subject is null || SubjectName.WithoutContext(subject) is not { Length: > 0 } name)
+        {
+            return Resource.Cluster;
+        }
+
+        foreach (var suffix in Endings)
+        {
+            if (name.Length > suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal))
+            {
+                return Resource.Topic(name[..^suffix.Length]);
+            }
+        }
+
+        return Resource.Topic(name);
+    }
 
     /// <inheritdoc cref="ResourceOf" path="/param"/>
     /// <exception cref="RejectedException">The client may not do that with it.</exception>
@@ -45,15 +57,15 @@ internal static class SubjectPermissions
             return versions;
         }
 
-        var seen = versions.RemoveAll(version => !caller.MaySee(version.Subject));
-        if (seen.Count <= 0)
+        var visible = versions.RemoveAll(version => !caller.MaySee(version.Subject));
+        if (visible.Count <= 0)
         {
             throw new RejectedException(
                 HttpAccess.Forbidden,
                 $"{caller.Principal} is denied the operation {Operation.Describe} on every subject that has the schema {versions[0].Id}.");
         }
 
-        return seen;
+        return visible;
     }
 
     /// <summary>Checks that the client may see every referenced subject, because a schema reveals the schemas that it references.</summary>

@@ -31,41 +31,75 @@ internal static class KeyChanges
 
     public static RejectedException Invalid(string what) => new(42271, $"Invalid or missing key info: {what}");
 
-    public static string AlgorithmOf(string? name) =>
-        string.IsNullOrEmpty(name) ? Algorithms[0] : Algorithms.Contains(name) ? name : throw Invalid("algorithm");
+    public static string AlgorithmOf(string? name)
+    {
+        if (string.IsNullOrEmpty(name))
+        {
+            return Algorithms[0];
+        }
 
-    public static Kek FindKek(KeyState state, string name, bool withDeleted) =>
-        state.Keks.GetValueOrDefault(name) is { } kek && (withDeleted || kek.Deleted != true) ? kek : throw NotFound(name);
+        if (!Algorithms.Contains(name))
+        {
+            throw Invalid("algorithm");
+        }
+
+        return name;
+    }
+
+    public static Kek FindKek(KeyState state, string name, bool withDeleted)
+    {
+        var kek = state.Keks.GetValueOrDefault(name) ?? throw NotFound(name);
+        if (kek.Deleted == true && !withDeleted)
+        {
+            throw NotFound(name);
+        }
+
+        return kek;
+    }
 
     /// <returns>The oldest first; empty if there is none.</returns>
     public static IReadOnlyList<Dek> FindDeks(KeyState state, DekPath path, bool withDeleted)
     {
         FindKek(state, path.Kek, withDeleted);
         var deks = state.Deks.GetValueOrDefault((path.Kek, path.Subject), [])
-            .Where(dek => dek.Algorithm == path.Algorithm && (withDeleted || dek.Deleted != true)).OrderBy(dek => dek.Version);
-        return [.. path.Version == VersionNumber.Latest ? deks.TakeLast(1) : deks.Where(dek => path.Version is null || dek.Version == path.Version)];
+            .Where(dek => dek.Algorithm == path.Algorithm)
+            .Where(dek => withDeleted || dek.Deleted != true)
+            .OrderBy(dek => dek.Version);
+        return path.Version switch
+        {
+            null => [.. deks],
+            VersionNumber.Latest => [.. deks.TakeLast(1)],
+            _ => [.. deks.Where(dek => dek.Version == path.Version)],
+        };
     }
 
     public static WriteDecision<Kek> Create(KeyState state, Kek request, long nowMs)
     {
-        if (request.Name is not { Length: > 0 and <= MaxNameLength } name
-            || !(char.IsLetter(name[0]) || name[0] == '_') || !name.All(character => char.IsLetterOrDigit(character) || character is '_' or '-'))
+        if (request.Name is not { } name || !IsValidKekName(name))
         {
             throw Invalid("name");
         }
 
-        if (string.IsNullOrEmpty(request.KmsType) || string.IsNullOrEmpty(request.KmsKeyId))
+        if (string.IsNullOrEmpty(request.KmsType))
         {
-            throw Invalid(string.IsNullOrEmpty(request.KmsType) ? "kmsType" : "kmsKeyId");
+            throw Invalid("kmsType");
+        }
+
+        if (string.IsNullOrEmpty(request.KmsKeyId))
+        {
+            throw Invalid("kmsKeyId");
         }
 
         RequireUnshared(request);
         var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true };
         // A copy from another registry repeats a key to say that it was deleted or restored.
-        if (state.Keks.GetValueOrDefault(name) is { } old
-            && (old.Deleted == kek.Deleted || old.KmsType != kek.KmsType || old.KmsKeyId != kek.KmsKeyId))
+        if (state.Keks.GetValueOrDefault(name) is { } old)
         {
-            throw Exists(name);
+            var isSameKey = old.KmsType == kek.KmsType && old.KmsKeyId == kek.KmsKeyId;
+            if (!isSameKey || old.Deleted == kek.Deleted)
+            {
+                throw Exists(name);
+            }
         }
 
         return new(kek, [KeyState.RecordOf(kek)]);
@@ -89,20 +123,17 @@ internal static class KeyChanges
             Ts = nowMs,
             Deleted = request.Deleted == true,
         };
-        var wrong = dek.Subject is not { Length: > 0 and <= MaxSubjectLength } || dek.Subject.Any(char.IsControl) ? "subject"
-            : dek.Version < 1 ? "version"
-            : dek.EncryptedKeyMaterial is not { Length: > 0 and <= MaxMaterialLength } material || !Base64.IsValid(material) ? "encryptedKeyMaterial"
-            : null;
-        if (wrong is not null)
-        {
-            throw Invalid(wrong);
-        }
+        ValidateDek(dek);
 
         // The material of a version is never replaced: records that were encrypted with it would be lost.
-        if (FindDeks(state, new DekPath(dek.KekName!, dek.Subject!, dek.Algorithm, dek.Version), withDeleted: true) is [var old]
-            && (old.Deleted == dek.Deleted || old.EncryptedKeyMaterial != dek.EncryptedKeyMaterial))
+        var path = new DekPath(dek.KekName!, dek.Subject!, dek.Algorithm, dek.Version);
+        if (FindDeks(state, path, withDeleted: true) is [var old])
         {
-            throw Exists(dek.Subject!);
+            var isSameKey = old.EncryptedKeyMaterial == dek.EncryptedKeyMaterial;
+            if (!isSameKey || old.Deleted == dek.Deleted)
+            {
+                throw Exists(dek.Subject!);
+            }
         }
 
         return new(dek, [KeyState.RecordOf(dek)]);
@@ -111,14 +142,28 @@ internal static class KeyChanges
     public static WriteDecision<int> Change(KeyState state, string name, KeyAction action)
     {
         var kek = FindKek(state, name, withDeleted: true);
-        if (action != KeyAction.Undelete && state.DeksOf(name).Any(dek => action == KeyAction.DeleteForGood || dek.Deleted != true))
+        var isBlockedByDeks = action switch
+        {
+            KeyAction.Undelete => false,
+            KeyAction.DeleteForGood => state.DeksOf(name).Any(),
+            _ => state.DeksOf(name).Any(dek => dek.Deleted != true),
+        };
+        if (isBlockedByDeks)
         {
             throw new RejectedException(42272, $"One or more data keys refer to the key '{name}'");
         }
 
-        return action != KeyAction.DeleteForGood ? new(1, [KeyState.RecordOf(kek with { Deleted = action == KeyAction.Delete })])
-            : kek.Deleted == true ? new(1, [new(kek.Key, null)])
-            : throw NotSoftDeleted(name);
+        if (action != KeyAction.DeleteForGood)
+        {
+            return new(1, [KeyState.RecordOf(kek with { Deleted = action == KeyAction.Delete })]);
+        }
+
+        if (kek.Deleted != true)
+        {
+            throw NotSoftDeleted(name);
+        }
+
+        return new(1, [new(kek.Key, null)]);
     }
 
     /// <param name="isRepeated">Whether an earlier decision of this request may have been written in part, or whole.</param>
@@ -147,6 +192,36 @@ internal static class KeyChanges
         }
 
         return new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))]);
+    }
+
+    private static bool IsValidKekName(string name)
+    {
+        if (name.Length is 0 or > MaxNameLength)
+        {
+            return false;
+        }
+
+        var hasValidStart = char.IsLetter(name[0]) || name[0] == '_';
+        return hasValidStart && name.All(character => char.IsLetterOrDigit(character) || character is '_' or '-');
+    }
+
+    private static void ValidateDek(Dek dek)
+    {
+        if (dek.Subject is not { Length: > 0 and <= MaxSubjectLength } || dek.Subject.Any(char.IsControl))
+        {
+            throw Invalid("subject");
+        }
+
+        if (dek.Version < 1)
+        {
+            throw Invalid("version");
+        }
+
+        var material = dek.EncryptedKeyMaterial;
+        if (material is not { Length: > 0 and <= MaxMaterialLength } || !Base64.IsValid(material))
+        {
+            throw Invalid("encryptedKeyMaterial");
+        }
     }
 
     private static void RequireUnshared(Kek request)

@@ -2,13 +2,17 @@ namespace Milena.SchemaRegistry.Keys;
 
 /// <summary>The encryption keys on their own topic. The first request for a key opens it, and the first key creates it. Thread-safe.</summary>
 /// <remarks>
-/// Keys cannot share the topic of the schemas: a registry that does not know a record's kind settles a lost race for it with a tombstone.
+/// Keys cannot share the topic of the schemas. After a lost write race, every registry rewrites the affected record,
+/// and a registry that does not know the record's kind would write a tombstone.
 /// </remarks>
 internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAsyncDisposable
 {
     private const string DayMs = "86400000";
 
-    /// <summary>A small topic would keep its first segment for a week, and deleted keys in it until enough other records follow.</summary>
+    /// <summary>
+    /// Compaction runs daily. By default, a small topic would keep its first segment for a week, and the deleted keys
+    /// in it until enough other records follow.
+    /// </summary>
     private static readonly Dictionary<string, string> Settings = new()
     {
         ["cleanup.policy"] = "compact",
@@ -21,12 +25,19 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     private bool _isDisposed;
 
     /// <summary>Never responds from memory, because another registry may have deleted a key.</summary>
-    public async Task<KeyState> ReadAsync(CancellationToken cancellation) =>
-        (await (await OpenAsync(cancellation)).ReadAsync(cancellation, neverFromMemory: true)).Keys;
+    public async Task<KeyState> ReadAsync(CancellationToken cancellation)
+    {
+        var log = await OpenAsync(cancellation);
+        var state = await log.ReadAsync(cancellation, neverFromMemory: true);
+        return state.Keys;
+    }
 
     /// <inheritdoc cref="RegistryLog.WriteAsync"/>
-    public async Task<T> WriteAsync<T>(Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false) =>
-        await (await OpenAsync(cancellation)).WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
+    public async Task<T> WriteAsync<T>(Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
+    {
+        var log = await OpenAsync(cancellation);
+        return await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
+    }
 
     public ValueTask DisposeAsync()
     {

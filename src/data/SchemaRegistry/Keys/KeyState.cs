@@ -48,29 +48,54 @@ internal sealed record KeyState
     public IEnumerable<Dek> DeksOf(string kek) => Deks.Where(dek => dek.Key.Kek == kek).SelectMany(dek => dek.Value);
 
     /// <inheritdoc cref="RegistryState.ValueOf"/>
-    public byte[]? ValueOf(RecordKey key) => key.KeyType == RecordKey.Kek
-        ? Keks.GetValueOrDefault(key.Subject ?? "") is { } kek ? RecordOf(kek).Value : null
-        : Deks.GetValueOrDefault(GroupOf(key))?.Find(candidate => candidate.Key == key) is { } dek ? RecordOf(dek).Value : null;
-
-    /// <inheritdoc cref="RegistryState.After"/>
-    public KeyState After(RecordKey key, byte[]? value)
+    public byte[]? ValueOf(RecordKey key)
     {
         if (key.KeyType == RecordKey.Kek)
         {
-            var name = key.Subject ?? throw new JsonException("Its key has no name.");
-            return this with
-            {
-                Keks = value is null ? Keks.Remove(name)
-                    : JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Kek) is { } kek && kek.Key == key ? Keks.SetItem(name, kek)
-                    : throw Mismatch(),
-            };
+            var kek = Keks.GetValueOrDefault(key.Subject ?? "");
+            return kek is null ? null : RecordOf(kek).Value;
         }
 
+        var dek = Deks.GetValueOrDefault(GroupOf(key))?.Find(candidate => candidate.Key == key);
+        return dek is null ? null : RecordOf(dek).Value;
+    }
+
+    /// <inheritdoc cref="RegistryState.After"/>
+    public KeyState After(RecordKey key, byte[]? value) =>
+        key.KeyType == RecordKey.Kek ? ApplyKekRecord(key, value) : ApplyDekRecord(key, value);
+
+    private KeyState ApplyKekRecord(RecordKey key, byte[]? value)
+    {
+        var name = key.Subject ?? throw new JsonException("Its key has no name.");
+        if (value is null)
+        {
+            return this with { Keks = Keks.Remove(name) };
+        }
+
+        var kek = JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Kek);
+        if (kek is null || kek.Key != key)
+        {
+            throw Mismatch();
+        }
+
+        return this with { Keks = Keks.SetItem(name, kek) };
+    }
+
+    private KeyState ApplyDekRecord(RecordKey key, byte[]? value)
+    {
         var group = GroupOf(key);
         var deks = Deks.GetValueOrDefault(group, []).RemoveAll(candidate => candidate.Key == key);
-        deks = value is null ? deks
-            : JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Dek) is { Version: not null } dek && dek.Key == key ? deks.Add(dek)
-            : throw Mismatch();
+        if (value is not null)
+        {
+            var dek = JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Dek);
+            if (dek?.Version is null || dek.Key != key)
+            {
+                throw Mismatch();
+            }
+
+            deks = deks.Add(dek);
+        }
+
         return this with { Deks = deks.IsEmpty ? Deks.Remove(group) : Deks.SetItem(group, deks) };
     }
 

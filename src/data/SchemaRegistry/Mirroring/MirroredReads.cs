@@ -3,7 +3,7 @@ using Milena.Http;
 
 namespace Milena.SchemaRegistry.Mirroring;
 
-/// <summary>Asks the registries of mirrors' sources for what this one lacks. Records arrive sooner than a mirror's next look for schemas.</summary>
+/// <summary>Fetches missing schemas from the source registries of mirrors, because a mirrored record may arrive before its schema is copied.</summary>
 internal static partial class MirroredReads
 {
     /// <summary>Less than the 30 s that most clients wait.</summary>
@@ -11,25 +11,33 @@ internal static partial class MirroredReads
 
     /// <summary>The newest state, which has the schema if any registry has. Clients take "not found" as final.</summary>
     /// <exception cref="RejectedException">The schema is not here, and a source does not respond.</exception>
-    public static Task<RegistryState> ReadWithAsync(this RegistryLog log, ContextId id, CancellationToken cancellation) => log.ReadWithAsync(
-        state => state.ById.ContainsKey(id),
-        $"schemas/ids/{id.Id}{(id.Context == SubjectName.DefaultContext ? "" : $"?subject={Uri.EscapeDataString($":{id.Context}:")}")}",
-        cancellation);
+    public static Task<RegistryState> ReadWithAsync(this RegistryLog log, ContextId id, CancellationToken cancellation)
+    {
+        var path = $"schemas/ids/{id.Id}";
+        if (id.Context != SubjectName.DefaultContext)
+        {
+            path += "?subject=" + Uri.EscapeDataString($":{id.Context}:");
+        }
+
+        return log.ReadWithAsync(state => state.ById.ContainsKey(id), path, cancellation);
+    }
 
     /// <inheritdoc cref="ReadWithAsync(RegistryLog, ContextId, CancellationToken)"/>
     public static Task<RegistryState> ReadWithAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
         log.ReadWithAsync(state => state.IdOf(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
     /// <summary>Registers a schema. A new one is looked for at the sources first, so that it keeps the id and version that it has there.</summary>
-    /// <remarks>A source that does not respond prevents no registration: the new id is none that the source gives.</remarks>
+    /// <remarks>The registration proceeds if a source does not respond, because the new id cannot collide with the source's ids.</remarks>
     public static async Task<SchemaVersion> RegisterAsync(
         this RegistryLog log, Func<RegistryState, WriteDecision<SchemaVersion>> decide, CancellationToken cancellation)
     {
-        if (log.Options.Mirrors() is { Count: > 0 } mirrors
-            && IsNew(await log.ReadAsync(cancellation))
-            && await FetchAsync(mirrors, null, cancellation) is { } failure)
+        if (log.Options.Mirrors() is { Count: > 0 } mirrors && IsNew(await log.ReadAsync(cancellation)))
         {
-            RegistersAlone(log.Logger, failure);
+            var failure = await FetchAsync(mirrors, path: null, cancellation);
+            if (failure is not null)
+            {
+                RegistersAlone(log.Logger, failure);
+            }
         }
 
         return await log.WriteAsync(decide, cancellation);
@@ -49,17 +57,17 @@ internal static partial class MirroredReads
     }
 
     private static async Task<RegistryState> ReadWithAsync(
-        this RegistryLog log, Func<RegistryState, bool> has, string path, CancellationToken cancellation)
+        this RegistryLog log, Func<RegistryState, bool> hasSchema, string path, CancellationToken cancellation)
     {
         var state = await log.ReadAsync(cancellation, neverFromMemory: true);
-        if (has(state) || log.Options.Mirrors() is not { Count: > 0 } mirrors)
+        if (hasSchema(state) || log.Options.Mirrors() is not { Count: > 0 } mirrors)
         {
             return state;
         }
 
         var failure = await FetchAsync(mirrors, path, cancellation);
         state = log.State;
-        if (!has(state) && failure is not null)
+        if (!hasSchema(state) && failure is not null)
         {
             throw RegistryErrors.SourceNotAsked(failure);
         }

@@ -19,7 +19,7 @@ public sealed class RegistryMirror
     /// <summary>Once a cluster has had a mirror, its own schema ids start here, far above the source's ids.</summary>
     internal const int FirstOwnId = 10_000_000;
 
-    /// <summary>The source continues after the highest id that it is sent. So an own id lies at least this far above the highest.</summary>
+    /// <summary>The minimum distance of a new local id from the highest id, because the source counts on from the highest id that it has imported.</summary>
     private const int IdGap = 10_000;
 
     private readonly RegistryLog _log;
@@ -40,7 +40,8 @@ public sealed class RegistryMirror
         _source = new RemoteRegistry(source);
         _fetching = new(async () =>
         {
-            await TakeAsync((await _source.ReadAsync(CancellationToken.None)).Versions, _ => false, CancellationToken.None);
+            var (versions, _) = await _source.ReadAsync(CancellationToken.None);
+            await TakeAsync(versions, follows: _ => false, CancellationToken.None);
             return true;
         });
     }
@@ -53,33 +54,59 @@ public sealed class RegistryMirror
     {
         var (versions, aliases) = await _source.ReadAsync(cancellation);
         var copy = await TakeAsync(versions, follows, cancellation);
-        return
-        [
-            .. copy.Refused.Select(entry => new SchemaNote(
-                entry.Version.Subject, $"Version {entry.Version.Version} with the id {entry.Version.Id} is not copied. {entry.Reason}",
-                IsConflict: true)),
-            .. returns is null ? [] : await ReturnAsync(versions, returns, cancellation),
-            .. copy.Moved.Select(entry => new SchemaNote(
-                entry.Version.Subject,
-                $"Version {entry.Version.Version} of the source is version {entry.Number} here, where its number was taken. Its id is the same.")),
-            .. await TakeSettingsAsync(versions, aliases, follows, cancellation),
-            .. await FindMissingKeysAsync(versions, follows, cancellation),
-            .. Foresee(versions),
-        ];
+        var notes = new List<SchemaNote>();
+        foreach (var (version, reason) in copy.Refused)
+        {
+            var text = $"Version {version.Version} with the id {version.Id} is not copied. {reason}";
+            notes.Add(new SchemaNote(version.Subject, text, IsConflict: true));
+        }
+
+        if (returns is not null)
+        {
+            notes.AddRange(await ReturnAsync(versions, returns, cancellation));
+        }
+
+        foreach (var (version, number) in copy.Moved)
+        {
+            var text = $"Version {version.Version} of the source is version {number} here, where its number was taken. "
+                + "Its id is the same.";
+            notes.Add(new SchemaNote(version.Subject, text));
+        }
+
+        notes.AddRange(await TakeSettingsAsync(versions, aliases, follows, cancellation));
+        notes.AddRange(await FindMissingKeysAsync(versions, follows, cancellation));
+        notes.AddRange(Foresee(versions));
+        return notes;
     }
 
-    /// <summary>The id for a new schema. The gap avoids the ids of a source that counts, and the slot those of a source with a mirror.</summary>
+    /// <summary>The id for a new schema.</summary>
+    /// <remarks>
+    /// The gap avoids the ids of a source that assigns them sequentially. The slot, which is the id's last four digits,
+    /// avoids those of a source that has a mirror itself.
+    /// </remarks>
     /// <param name="next">The id after the highest. Negative if all ids are taken, as is the result then.</param>
     internal static int NewId(int next, RegistryOptions options)
     {
-        // A mirror's cluster has no slot while its controller runs an earlier version.
-        if (next < 0 || (options.IdentitySlot() ?? (options.Mirrors().Count > 0 ? Random.Shared.Next(IdGap) : null)) is not { } slot)
+        if (next < 0)
+        {
+            return next;
+        }
+
+        var slot = options.IdentitySlot();
+        if (slot is null && options.Mirrors().Count > 0)
+        {
+            // A mirror's cluster has no slot while its controller runs an earlier version.
+            slot = Random.Shared.Next(IdGap);
+        }
+
+        if (slot is null)
         {
             return next;
         }
 
         var lowest = Math.Max(next - 1L, FirstOwnId) + IdGap;
-        var id = lowest + ((slot - (lowest % IdGap) + IdGap) % IdGap);
+        var distanceToSlot = (slot.Value - (lowest % IdGap) + IdGap) % IdGap;
+        var id = lowest + distanceToSlot;
         return id <= int.MaxValue ? (int)id : -1;
     }
 
@@ -98,9 +125,9 @@ public sealed class RegistryMirror
         await _log.ReadAsync(cancellation, neverFromMemory: true);
         var copy = new VersionCopy(versions, async version =>
         {
-            if (Decide(_log.State, version, follows) is { Records.Count: 0 } known)
+            if (Decide(_log.State, version, follows) is { Records.Count: 0 } decision)
             {
-                return known.Result;
+                return decision.Result;
             }
 
             version = version with { Deleted = version.Deleted && !await _source.IsLiveAsync(version, cancellation) };
@@ -114,80 +141,123 @@ public sealed class RegistryMirror
     /// <exception cref="RejectedException">Its id means another schema here.</exception>
     private WriteDecision<int> Decide(RegistryState state, SchemaVersion version, Func<string, bool> follows)
     {
-        if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id)) is [var holder, ..])
+        if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id)) is [var localVersion, ..])
         {
             // All versions with the same id must have the same schema text.
-            if (!IsSame(state, version, holder))
+            if (!IsSame(state, version, localVersion))
             {
                 throw RegistryErrors.NotPermitted(
-                    $"Here that id means another schema, version {holder.Version} of {holder.Subject}, with which records of the source would be "
+                    $"Here that id means another schema, version {localVersion.Version} of {localVersion.Subject}, with which records of the source would be "
                     + "read. Delete that version permanently if no record needs it.");
             }
 
-            version = holder with { Subject = version.Subject, Version = version.Version, Deleted = version.Deleted };
+            version = localVersion with { Subject = version.Subject, Version = version.Version, Deleted = version.Deleted };
         }
 
-        var own = state.VersionsOf(version.Subject);
-        var (number, isThere) = VersionCopy.Place(version, [.. own.Values]);
-        var written = !isThere ? version with { Version = number }
-            : version.Deleted && number == version.Version && !own[number].Deleted && follows(version.Subject) ? own[number] with { Deleted = true }
-            : null;
-        return new WriteDecision<int>(number, written is null ? [] : [new(RecordKey.Of(written.Key), RegistryState.ToBytes(written))]);
+        var localVersions = state.VersionsOf(version.Subject);
+        var (number, isAlreadyCopied) = VersionCopy.Place(version, [.. localVersions.Values]);
+        if (!isAlreadyCopied)
+        {
+            return CreateVersionWrite(version with { Version = number });
+        }
+
+        var isNewlyDeleted = version.Deleted && number == version.Version && !localVersions[number].Deleted;
+        if (isNewlyDeleted && follows(version.Subject))
+        {
+            return CreateVersionWrite(localVersions[number] with { Deleted = true });
+        }
+
+        return new WriteDecision<int>(number, []);
     }
+
+    private static WriteDecision<int> CreateVersionWrite(SchemaVersion version) =>
+        new(version.Version, [new(RecordKey.Of(version.Key), RegistryState.ToBytes(version))]);
 
     private bool IsSame(RegistryState state, SchemaVersion left, SchemaVersion right)
     {
-        return left.Type == right.Type
-            && Targets(left).SequenceEqual(Targets(right))
-            && DataContract.IsSame(left, right)
-            && (left.Schema == right.Schema
-                || (_reader.TryRead(state, left)?.NormalizedText is { } text && text == _reader.TryRead(state, right)?.NormalizedText));
+        if (left.Type != right.Type
+            || !GetReferencedIds(left).SequenceEqual(GetReferencedIds(right))
+            || !DataContract.IsSame(left, right))
+        {
+            return false;
+        }
 
-        IEnumerable<(string, int?)> Targets(SchemaVersion version) => state.ReferencesOf(version)
+        if (left.Schema == right.Schema)
+        {
+            return true;
+        }
+
+        var normalizedText = _reader.TryRead(state, left)?.NormalizedText;
+        return normalizedText is not null && normalizedText == _reader.TryRead(state, right)?.NormalizedText;
+
+        IEnumerable<(string Name, int? Id)> GetReferencedIds(SchemaVersion version) => state.ReferencesOf(version)
             .Select(reference => (reference.Name, state.VersionsOf(reference.Subject).GetValueOrDefault(reference.Version)?.Id));
     }
 
     private async Task<List<SchemaNote>> ReturnAsync(
         IReadOnlyList<SchemaVersion> versions, Func<string, bool> returns, CancellationToken cancellation)
     {
-        var bySubject = versions.GroupBy(version => version.Subject).ToDictionary(subject => subject.Key, subject => subject.ToList());
-        var ids = versions.Select(version => new ContextId(SubjectName.ContextOf(version.Subject), version.Id)).ToHashSet();
-        foreach (var subject in bySubject.Keys.Where(key => returns(key) && !_settled.Contains(key) && bySubject[key].Exists(IsOwn)))
+        var sourceSubjects = versions
+            .GroupBy(version => version.Subject)
+            .ToDictionary(subject => subject.Key, subject => subject.ToList());
+        var sourceIds = versions.Select(GetContextId).ToHashSet();
+        foreach (var (subject, sourceVersions) in sourceSubjects)
         {
-            await _source.EndImportAsync(subject, cancellation);
-            _settled.Add(subject);
+            // An interrupted import may have left the subject in the import mode.
+            if (returns(subject) && !_settled.Contains(subject) && sourceVersions.Exists(HasLocalId))
+            {
+                await _source.EndImportAsync(subject, cancellation);
+                _settled.Add(subject);
+            }
         }
 
-        var copy = new VersionCopy(_log.State.Subjects.Values.SelectMany(subject => subject.Values), async version =>
-        {
-            var others = bySubject[version.Subject] = bySubject.GetValueOrDefault(version.Subject) ?? [];
-            if (others.Where(other => other.Id == version.Id).MinBy(other => Math.Abs(other.Version - version.Version)) is { } known)
-            {
-                return known.Version;
-            }
-
-            version = version with { Version = VersionCopy.Place(version, others).Number };
-            _settled.Remove(version.Subject);
-            try
-            {
-                await _source.ImportAsync(version, cancellation);
-            }
-            catch (HttpRequestException e) when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
-            {
-                throw RegistryErrors.NotPermitted(e.Message);
-            }
-
-            others.Add(version);
-            return version.Version;
-        });
-        // Other ids were given before the mirror, or are those of schemas that the source has deleted for good.
-        await copy.RunAsync(version => returns(version.Subject)
-            && (IsOwn(version) || ids.Contains(new ContextId(SubjectName.ContextOf(version.Subject), version.Id))));
+        var localVersions = _log.State.Subjects.Values.SelectMany(subject => subject.Values);
+        var copy = new VersionCopy(localVersions, version => ImportAtSourceAsync(version, sourceSubjects, cancellation));
+        await copy.RunAsync(version => returns(version.Subject) && HasSharedId(version));
         return copy.Refused.ConvertAll(entry => new SchemaNote(
             entry.Version.Subject, $"The schema with the id {entry.Version.Id} does not go back to the source. {entry.Reason}", IsConflict: true));
 
-        static bool IsOwn(SchemaVersion version) => version.Id >= FirstOwnId;
+        // Other ids were assigned before the mirror, or belong to schemas that the source has deleted permanently.
+        bool HasSharedId(SchemaVersion version) => HasLocalId(version) || sourceIds.Contains(GetContextId(version));
     }
+
+    /// <returns>The number that the version has at the source.</returns>
+    private async Task<int> ImportAtSourceAsync(
+        SchemaVersion version, Dictionary<string, List<SchemaVersion>> sourceSubjects, CancellationToken cancellation)
+    {
+        if (!sourceSubjects.TryGetValue(version.Subject, out var sourceVersions))
+        {
+            sourceVersions = [];
+            sourceSubjects[version.Subject] = sourceVersions;
+        }
+
+        var existing = sourceVersions
+            .Where(other => other.Id == version.Id)
+            .MinBy(other => Math.Abs(other.Version - version.Version));
+        if (existing is not null)
+        {
+            return existing.Version;
+        }
+
+        version = version with { Version = VersionCopy.Place(version, sourceVersions).Number };
+        _settled.Remove(version.Subject);
+        try
+        {
+            await _source.ImportAsync(version, cancellation);
+        }
+        catch (HttpRequestException e) when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
+        {
+            throw RegistryErrors.NotPermitted(e.Message);
+        }
+
+        sourceVersions.Add(version);
+        return version.Version;
+    }
+
+    private static bool HasLocalId(SchemaVersion version) => version.Id >= FirstOwnId;
+
+    private static ContextId GetContextId(SchemaVersion version) =>
+        new(SubjectName.ContextOf(version.Subject), version.Id);
 
     private async Task<List<SchemaNote>> TakeSettingsAsync(
         IReadOnlyList<SchemaVersion> versions, IReadOnlyList<string> aliases, Func<string, bool> follows, CancellationToken cancellation)
@@ -195,14 +265,18 @@ public sealed class RegistryMirror
         var notes = new List<SchemaNote>();
         var subjects = versions.Select(version => version.Subject).Concat(aliases).ToHashSet();
         var contexts = subjects.SelectMany(subject => SubjectName.LevelsOf(subject).Skip(1)).Append("").ToHashSet();
-        if (contexts.Count <= 2)
+        var usesOnlyDefaultContext = contexts.Count <= 2;
+        if (usesOnlyDefaultContext)
         {
             // The settings of the default context include those of all contexts.
             contexts = [""];
         }
 
-        var found = await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(follows), cancellation);
-        foreach (var (level, settings) in found.OrderBy(pair => pair.Key != SubjectName.AllContexts).ThenBy(pair => pair.Key, StringComparer.Ordinal))
+        var sourceSettings = await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(follows), cancellation);
+        var widestFirst = sourceSettings
+            .OrderBy(pair => pair.Key != SubjectName.AllContexts)
+            .ThenBy(pair => pair.Key, StringComparer.Ordinal);
+        foreach (var (level, settings) in widestFirst)
         {
             var name = level is "" ? "the registry" : level;
             try
@@ -212,10 +286,9 @@ public sealed class RegistryMirror
                     continue;
                 }
 
-                if (contexts.Contains(level)
-                    && _log.State.Subjects.Keys.FirstOrDefault(key => SubjectName.IsWithin(key, level) && !subjects.Contains(key)) is { } own)
+                if (contexts.Contains(level) && FindLocalOnlySubject(level) is { } localSubject)
                 {
-                    notes.Add(new(name, $"The source's settings differ, and are not copied: they would also apply to this cluster's subject {own}."));
+                    notes.Add(new(name, $"The source's settings differ, and are not copied: they would also apply to this cluster's subject {localSubject}."));
                     continue;
                 }
 
@@ -228,16 +301,24 @@ public sealed class RegistryMirror
         }
 
         return notes;
+
+        string? FindLocalOnlySubject(string context) => _log.State.Subjects.Keys
+            .FirstOrDefault(subject => SubjectName.IsWithin(subject, context) && !subjects.Contains(subject));
     }
 
     private static WriteDecision<bool> DecideSettings(RegistryState state, string level, JsonNode? settings)
     {
         var subject = level is "" ? null : level;
-        var own = state.Configs.GetValueOrDefault(level);
+        var localConfig = state.Configs.GetValueOrDefault(level);
         var isWidest = level is "" or SubjectName.AllContexts;
         if (settings is null)
         {
-            return new(true, own is null || isWidest ? [] : [new(new RecordKey(RecordKey.Config, subject), null)]);
+            if (localConfig is null || isWidest)
+            {
+                return new(true, []);
+            }
+
+            return new(true, [new(new RecordKey(RecordKey.Config, subject), null)]);
         }
 
         // Only known settings are taken. Confluent's registry lists others with their defaults.
@@ -246,7 +327,7 @@ public sealed class RegistryMirror
             state with { Configs = state.Configs.Remove(level), Modes = state.Modes.Clear() },
             subject,
             JsonSerializer.SerializeToElement(request, RegistryJson.Relaxed.JsonObject));
-        var before = isWidest ? Levels.ConfigOf(state, subject) : own;
+        var before = isWidest ? Levels.ConfigOf(state, subject) : localConfig;
         var isSame = before is not null && JsonNode.DeepEquals(SettingChanges.AsRequest(before), SettingChanges.AsRequest(change.Result));
         return new(true, isSame ? [] : change.Records);
     }
@@ -254,10 +335,12 @@ public sealed class RegistryMirror
     /// <summary>Names the lowest id of each context that may become a conflict.</summary>
     private IEnumerable<SchemaNote> Foresee(IReadOnlyList<SchemaVersion> versions)
     {
-        var highest = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
+        var highestSourceIds = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
             .ToDictionary(group => group.Key, group => group.Max(version => version.Id));
-        foreach (var context in _log.State.ById.Where(pair => pair.Key.Id < FirstOwnId && pair.Key.Id > highest.GetValueOrDefault(pair.Key.Context))
-            .GroupBy(pair => pair.Key.Context))
+        var idsAtRisk = _log.State.ById
+            .Where(pair => pair.Key.Id < FirstOwnId)
+            .Where(pair => pair.Key.Id > highestSourceIds.GetValueOrDefault(pair.Key.Context));
+        foreach (var context in idsAtRisk.GroupBy(pair => pair.Key.Context))
         {
             var (id, holders) = context.MinBy(pair => pair.Key.Id);
             yield return new(holders[0].Subject, $"It has the id {id.Id}, which the source does not have, and may still give to another schema.");
@@ -274,9 +357,11 @@ public sealed class RegistryMirror
         }
 
         const string Text = "Its records are encrypted with keys that this registry lacks. A mirror copies no keys: copy them over HTTP.";
-        var own = await _keys.ReadAsync(cancellation);
+        var localKeys = await _keys.ReadAsync(cancellation);
+        var sourceKeys = await _source.ListKeysAsync(cancellation);
+        var missingKeys = sourceKeys.Where(key => !localKeys.Deks.ContainsKey(key));
         // The key of one owner's data is kept under subject@owner.
-        return (await _source.ListKeysAsync(cancellation)).Where(key => !own.Deks.ContainsKey(key)).Select(key => key.Subject.Split('@', 2)[0])
-            .Distinct().Where(follows).Select(subject => new SchemaNote(subject, Text, IsConflict: true));
+        var subjects = missingKeys.Select(key => key.Subject.Split('@', 2)[0]).Distinct();
+        return subjects.Where(follows).Select(subject => new SchemaNote(subject, Text, IsConflict: true));
     }
 }

@@ -28,10 +28,14 @@ internal sealed class RemoteRegistry(HttpClient http)
             return (await ReadBySubjectAsync(cancellation), []);
         }
 
-        var alive = live.Select(node => VersionOf(node).Key).ToHashSet();
-        return (
-            [.. all.Select(VersionOf).DistinctBy(version => version.Key).Select(version => version with { Deleted = !alive.Contains(version.Key) })],
-            [.. all.SelectMany(node => node["aliases"] as JsonArray ?? []).Select(alias => (string)alias!).Distinct()]);
+        var liveKeys = live.Select(node => VersionOf(node).Key).ToHashSet();
+        var versions = all.Select(VersionOf)
+            .DistinctBy(version => version.Key)
+            .Select(version => version with { Deleted = !liveKeys.Contains(version.Key) });
+        var aliases = all.SelectMany(node => node["aliases"] as JsonArray ?? [])
+            .Select(alias => (string)alias!)
+            .Distinct();
+        return ([.. versions], [.. aliases]);
     }
 
     /// <summary>Asks for one version, because a list of several pages may leave it out when an earlier one is deleted meanwhile.</summary>
@@ -42,10 +46,16 @@ internal sealed class RemoteRegistry(HttpClient http)
     /// <returns>Null for a level without settings of its own.</returns>
     public async Task<IReadOnlyDictionary<string, JsonNode?>> ReadSettingsAsync(IEnumerable<string> levels, CancellationToken cancellation)
     {
-        var found = new ConcurrentDictionary<string, JsonNode?>();
+        var settings = new ConcurrentDictionary<string, JsonNode?>();
         await ForEachAsync(
-            levels, async (level, stop) => found[level] = await FindAsync(level is "" ? "config" : $"config/{Encode(level)}", stop), cancellation);
-        return found;
+            levels,
+            async (level, stop) =>
+            {
+                var path = level is "" ? "config" : $"config/{Encode(level)}";
+                settings[level] = await FindAsync(path, stop);
+            },
+            cancellation);
+        return settings;
     }
 
     /// <summary>The subjects that have data keys, with the keys that encrypt those.</summary>
@@ -53,10 +63,11 @@ internal sealed class RemoteRegistry(HttpClient http)
     {
         const string Keks = "dek-registry/v1/keks";
         var keys = new List<(string, string)>();
-        foreach (var kek in (await ReadPagesAsync($"{Keks}?deleted=false", cancellation) ?? []).Select(name => (string)name!))
+        var kekNames = await ReadPagesAsync($"{Keks}?deleted=false", cancellation) ?? [];
+        foreach (var kek in kekNames.Select(name => (string)name!))
         {
-            keys.AddRange((await ReadPagesAsync($"{Keks}/{Encode(kek)}/deks?deleted=false", cancellation) ?? [])
-                .Select(node => (kek, (string)node!)));
+            var subjects = await ReadPagesAsync($"{Keks}/{Encode(kek)}/deks?deleted=false", cancellation) ?? [];
+            keys.AddRange(subjects.Select(subject => (kek, (string)subject!)));
         }
 
         return keys;
@@ -66,17 +77,18 @@ internal sealed class RemoteRegistry(HttpClient http)
     public async Task ImportAsync(SchemaVersion version, CancellationToken cancellation)
     {
         var subject = Encode(version.Subject);
-        var mode = $"mode/{Encode(version.Subject)}";
-        if ((string?)(await FindAsync($"{mode}?defaultToGlobal=true", cancellation))?["mode"] is Levels.ReadOnly or Levels.ReadOnlyOverride)
+        var modePath = $"mode/{Encode(version.Subject)}";
+        var effectiveMode = await ReadModeAsync($"{modePath}?defaultToGlobal=true", cancellation);
+        if (effectiveMode is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
             throw new HttpRequestException("The subject is read-only there.", null, HttpStatusCode.UnprocessableEntity);
         }
 
-        var before = (string?)(await FindAsync(mode, cancellation))?["mode"];
+        var previousMode = await ReadModeAsync(modePath, cancellation);
         var request = new SchemaRequest(
             version.Schema, version.SchemaType, version.References, version.Metadata, version.RuleSet, version.Id, version.Version);
         // Without force, the mode is refused for a subject that has versions.
-        await SendAsync(HttpMethod.Put, $"{mode}?force=true", new JsonObject { ["mode"] = Levels.Import }, cancellation);
+        await SendAsync(HttpMethod.Put, $"{modePath}?force=true", new JsonObject { ["mode"] = Levels.Import }, cancellation);
         try
         {
             var response = await SendAsync(
@@ -92,18 +104,25 @@ internal sealed class RemoteRegistry(HttpClient http)
         finally
         {
             // Restore the mode even if the mirror is stopping: applications at the source cannot register schemas in import mode.
-            await (before is Levels.ReadWrite
-                ? SendAsync(HttpMethod.Put, mode, new JsonObject { ["mode"] = before }, CancellationToken.None)
-                : SendAsync(HttpMethod.Delete, mode, null, CancellationToken.None));
+            if (previousMode is Levels.ReadWrite)
+            {
+                var body = new JsonObject { ["mode"] = previousMode };
+                await SendAsync(HttpMethod.Put, modePath, body, CancellationToken.None);
+            }
+            else
+            {
+                await SendAsync(HttpMethod.Delete, modePath, null, CancellationToken.None);
+            }
         }
     }
 
     /// <summary>Ends the import mode that an interrupted <see cref="ImportAsync"/> has left.</summary>
     public async Task EndImportAsync(string subject, CancellationToken cancellation)
     {
-        if ((string?)(await FindAsync($"mode/{Encode(subject)}", cancellation))?["mode"] == Levels.Import)
+        var modePath = $"mode/{Encode(subject)}";
+        if (await ReadModeAsync(modePath, cancellation) == Levels.Import)
         {
-            await SendAsync(HttpMethod.Delete, $"mode/{Encode(subject)}", null, cancellation);
+            await SendAsync(HttpMethod.Delete, modePath, null, cancellation);
         }
     }
 
@@ -120,12 +139,18 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
+    private async Task<string?> ReadModeAsync(string path, CancellationToken cancellation)
+    {
+        var response = await FindAsync(path, cancellation);
+        return (string?)response?["mode"];
+    }
+
     /// <summary>Reads subject by subject, for registries without the route <c>/schemas</c>.</summary>
     private async Task<IReadOnlyList<SchemaVersion>> ReadBySubjectAsync(CancellationToken cancellation)
     {
         var subjects = await ListAsync("subjects?deleted=true", cancellation)
             ?? throw new HttpRequestException($"There is no schema registry at {http.BaseAddress}.");
-        var found = new ConcurrentQueue<SchemaVersion>();
+        var versions = new ConcurrentQueue<SchemaVersion>();
         await ForEachAsync(
             subjects.Select(subject => (string)subject!),
             async (subject, stop) =>
@@ -136,21 +161,27 @@ internal sealed class RemoteRegistry(HttpClient http)
                 {
                     if (await FindAsync($"subjects/{Encode(subject)}/versions/{number}?deleted=true", stop) is { } version)
                     {
-                        found.Enqueue(VersionOf(version) with { Subject = SubjectName.Qualify(null, subject), Deleted = !live.Contains(number) });
+                        versions.Enqueue(VersionOf(version) with { Subject = SubjectName.Qualify(null, subject), Deleted = !live.Contains(number) });
                     }
                 }
             },
             cancellation);
-        return [.. found];
+        return [.. versions];
     }
 
-    private async Task<List<int>> VersionsAsync(string subject, bool withDeleted, CancellationToken cancellation) =>
-    [
-        .. (await FindAsync($"subjects/{Encode(subject)}/versions{(withDeleted ? "?deleted=true" : "")}", cancellation) as JsonArray ?? [])
-            .Select(number => (int)number!),
-    ];
+    private async Task<List<int>> VersionsAsync(string subject, bool withDeleted, CancellationToken cancellation)
+    {
+        var query = withDeleted ? "?deleted=true" : "";
+        var response = await FindAsync($"subjects/{Encode(subject)}/versions{query}", cancellation);
+        if (response is not JsonArray numbers)
+        {
+            return [];
+        }
 
-    /// <summary>Lists all contexts. A registry without contexts takes their wildcard for the beginning of a name, and lists nothing.</summary>
+        return [.. numbers.Select(number => (int)number!)];
+    }
+
+    /// <summary>Lists across all contexts, or else without the wildcard: a registry without contexts treats it as a literal prefix, and lists nothing.</summary>
     private async Task<List<JsonNode>?> ListAsync(string path, CancellationToken cancellation)
     {
         var all = await ReadPagesAsync($"{path}&subjectPrefix={Encode(SubjectName.AnyContext)}", cancellation);
@@ -168,7 +199,8 @@ internal sealed class RemoteRegistry(HttpClient http)
             }
 
             // A short page need not be the last: the registry may have a lower limit. A registry without pages repeats its list.
-            if (page.Count == 0 || (all.Count > 0 && JsonNode.DeepEquals(page[0], all[0])))
+            var isRepeated = page.Count > 0 && all.Count > 0 && JsonNode.DeepEquals(page[0], all[0]);
+            if (page.Count == 0 || isRepeated)
             {
                 return all;
             }
@@ -181,7 +213,12 @@ internal sealed class RemoteRegistry(HttpClient http)
     {
         using var request = new HttpRequestMessage(method, path);
         request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
-        request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/vnd.schemaregistry.v1+json");
+        if (body is not null)
+        {
+            request.Content = new StringContent(
+                body.ToJsonString(), Encoding.UTF8, "application/vnd.schemaregistry.v1+json");
+        }
+
         try
         {
             using var response = await http.SendAsync(request, cancellation);
@@ -214,22 +251,32 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
-    private static SchemaVersion VersionOf(JsonNode json) =>
-        json.Deserialize(RegistryJson.Relaxed.SchemaResponse) is { Subject: { } subject, Version: { } version, Id: { } id, Schema: { } text } response
-            ? new SchemaVersion(
-                SubjectName.Qualify(null, subject),
-                version,
-                id,
-                response.SchemaType is SchemaTypes.Avro or "" ? null : response.SchemaType,
-                response.References is [] ? null : response.References,
-                response.Metadata,
-                response.RuleSet,
-                text,
-                Deleted: false)
-            : throw new HttpRequestException("The source's schema registry lists a version without its subject, number, id or text.");
+    private static SchemaVersion VersionOf(JsonNode json)
+    {
+        var response = json.Deserialize(RegistryJson.Relaxed.SchemaResponse);
+        if (response is not { Subject: { } subject, Version: { } version, Id: { } id, Schema: { } text })
+        {
+            throw new HttpRequestException(
+                "The source's schema registry lists a version without its subject, number, id or text.");
+        }
 
-    private static Task ForEachAsync(IEnumerable<string> names, Func<string, CancellationToken, ValueTask> ask, CancellationToken cancellation) =>
-        Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = MaxRequests, CancellationToken = cancellation }, ask);
+        // A stored version has null for Avro, and for no references.
+        var schemaType = response.SchemaType is SchemaTypes.Avro or "" ? null : response.SchemaType;
+        var references = response.References is [] ? null : response.References;
+        return new SchemaVersion(
+            SubjectName.Qualify(null, subject),
+            version,
+            id,
+            schemaType,
+            references,
+            response.Metadata,
+            response.RuleSet,
+            text,
+            Deleted: false);
+    }
+
+    private static Task ForEachAsync(IEnumerable<string> names, Func<string, CancellationToken, ValueTask> request, CancellationToken cancellation) =>
+        Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = MaxRequests, CancellationToken = cancellation }, request);
 
     private static string Encode(string text) => Uri.EscapeDataString(text);
 }

@@ -17,7 +17,9 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
 
     /// <summary>The versions that have another number in the other registry.</summary>
     public IEnumerable<(SubjectVersion Version, int Number)> Moved =>
-        _numbers.Where(pair => pair.Value is { } number && number != pair.Key.Version).Select(number => (number.Key, number.Value!.Value));
+        _numbers
+            .Where(pair => pair.Value is { } number && number != pair.Key.Version)
+            .Select(pair => (pair.Key, pair.Value!.Value));
 
     /// <summary>
     /// The number for a version among those of its subject in another registry. Records need the id, so a version whose number belongs to another
@@ -25,11 +27,25 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
     /// </summary>
     public static (int Number, bool IsThere) Place(SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
     {
-        var holder = others.FirstOrDefault(other => other.Version == version.Version);
-        var twin = holder?.Id == version.Id ? holder : others.Where(other => other.Id == version.Id).MaxBy(other => other.Version);
-        return twin is not null && (holder is not null || version.Deleted)
-            ? (twin.Version, true)
-            : (holder is null ? version.Version : others.Max(other => other.Version) + 1, false);
+        var sameNumber = others.FirstOrDefault(other => other.Version == version.Version);
+        if (sameNumber?.Id == version.Id)
+        {
+            return (version.Version, IsThere: true);
+        }
+
+        var sameId = others.Where(other => other.Id == version.Id).MaxBy(other => other.Version);
+        var acceptsOtherNumber = sameNumber is not null || version.Deleted;
+        if (sameId is not null && acceptsOtherNumber)
+        {
+            return (sameId.Version, IsThere: true);
+        }
+
+        if (sameNumber is null)
+        {
+            return (version.Version, IsThere: false);
+        }
+
+        return (others.Max(other => other.Version) + 1, IsThere: false);
     }
 
     public async Task RunAsync(Func<SchemaVersion, bool> wanted)
@@ -51,28 +67,41 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
         foreach (var reference in version.References ?? [])
         {
             var subject = SubjectName.FromWithin(version.Subject, reference.Subject);
-            var target = reference.Version == RegistryState.LatestVersion
-                ? _all.Values.Where(schemaVersion => schemaVersion.Subject == subject && !schemaVersion.Deleted)
-                    .MaxBy(schemaVersion => schemaVersion.Version)
-                : _all.GetValueOrDefault(new SubjectVersion(SubjectName.Qualify(null, subject), reference.Version));
-            if (target is null || await CopyAsync(target) is not { } number)
+            var target = FindReferencedVersion(subject, reference.Version);
+            var targetNumber = target is null ? null : await CopyAsync(target);
+            if (targetNumber is null)
             {
-                var fate = target is null ? "is gone" : "is not copied";
-                Refused.Add((version, $"It refers to version {reference.Version} of {subject}, which {fate}."));
+                var problem = target is null ? "is gone" : "is not copied";
+                Refused.Add((version, $"It refers to version {reference.Version} of {subject}, which {problem}."));
                 return null;
             }
 
-            references.Add(reference with { Version = number });
+            references.Add(reference with { Version = targetNumber.Value });
         }
 
         try
         {
-            return _numbers[version.Key] = await put(references.Count == 0 ? version : version with { References = references });
+            var copy = references.Count == 0 ? version : version with { References = references };
+            var number = await put(copy);
+            _numbers[version.Key] = number;
+            return number;
         }
         catch (RejectedException e)
         {
             Refused.Add((version, e.Message));
             return null;
         }
+    }
+
+    private SchemaVersion? FindReferencedVersion(string subject, int number)
+    {
+        if (number == RegistryState.LatestVersion)
+        {
+            return _all.Values
+                .Where(version => version.Subject == subject && !version.Deleted)
+                .MaxBy(version => version.Version);
+        }
+
+        return _all.GetValueOrDefault(new SubjectVersion(SubjectName.Qualify(null, subject), number));
     }
 }

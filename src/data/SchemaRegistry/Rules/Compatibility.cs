@@ -20,24 +20,37 @@ internal sealed class Compatibility(SchemaReader reader)
     {
         var config = Levels.ConfigOf(state, subject);
         var level = config.CompatibilityLevel!;
-        List<SchemaVersion> compared = [.. previous.Reverse()];
-        List<string> problems = config.ValidateFields == true ? [.. TopLevelFields.FindProblems(schema, metadata, compared.FirstOrDefault())] : [];
+        List<SchemaVersion> newestFirst = [.. previous.Reverse()];
+        var problems = new List<string>();
+        if (config.ValidateFields == true)
+        {
+            problems.AddRange(TopLevelFields.FindProblems(schema, metadata, newestFirst.FirstOrDefault()));
+        }
+
         if (level != None)
         {
             if (config.CompatibilityGroup is { Length: > 0 } group)
             {
-                compared.RemoveAll(version => DataContract.PropertyOf(version.Metadata, group) != DataContract.PropertyOf(metadata, group));
+                newestFirst.RemoveAll(version => DataContract.PropertyOf(version.Metadata, group) != DataContract.PropertyOf(metadata, group));
             }
 
-            problems.AddRange(
-                compared.Take(level.EndsWith(Transitive, StringComparison.Ordinal) ? int.MaxValue : 1)
-                    .SelectMany(version => FindProblems(state, config, schema, version)));
+            var isTransitive = level.EndsWith(Transitive, StringComparison.Ordinal);
+            var versionsToCheck = isTransitive ? newestFirst : newestFirst.Take(1);
+            foreach (var version in versionsToCheck)
+            {
+                problems.AddRange(CompareWithVersion(state, config, schema, version));
+            }
         }
 
-        return problems.Count == 0 ? [] : [.. problems, $"{{compatibility: '{level}'}}"];
+        if (problems.Count > 0)
+        {
+            problems.Add($"{{compatibility: '{level}'}}");
+        }
+
+        return problems;
     }
 
-    private IEnumerable<string> FindProblems(RegistryState state, SubjectConfig config, ParsedSchema schema, SchemaVersion version)
+    private List<string> CompareWithVersion(RegistryState state, SubjectConfig config, ParsedSchema schema, SchemaVersion version)
     {
         var old = reader.Read(state, version);
         if (old.Format != schema.Format)
@@ -48,13 +61,23 @@ internal sealed class Compatibility(SchemaReader reader)
         var level = config.CompatibilityLevel!;
         var isLenient = config.CompatibilityPolicy == Levels.Lenient;
         var isFull = level.StartsWith(Full, StringComparison.Ordinal);
-        var asReader = isFull || level.StartsWith(Backward, StringComparison.Ordinal)
-            ? schema.FindProblemsReading(old, new ReadingCheck(Lenient: isLenient))
-            : [];
-        var asWriter = isFull || level.StartsWith(Forward, StringComparison.Ordinal)
-            ? old.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient))
-            : [];
-        return asReader.Count + asWriter.Count == 0 ? [] : [.. asReader, .. asWriter, VersionOf(version)];
+        var problems = new List<string>();
+        if (isFull || level.StartsWith(Backward, StringComparison.Ordinal))
+        {
+            problems.AddRange(schema.FindProblemsReading(old, new ReadingCheck(Lenient: isLenient)));
+        }
+
+        if (isFull || level.StartsWith(Forward, StringComparison.Ordinal))
+        {
+            problems.AddRange(old.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient)));
+        }
+
+        if (problems.Count > 0)
+        {
+            problems.Add(VersionOf(version));
+        }
+
+        return problems;
     }
 
     private static string VersionOf(SchemaVersion version) => $"{{oldSchemaVersion: {version.Version}}}";

@@ -22,15 +22,15 @@ internal static class ContractShape
         RequireUniqueNames(value, "metadata");
         foreach (var part in value.EnumerateObject().Where(part => part.Value.ValueKind != JsonValueKind.Null))
         {
+            var isValid = part.Name switch
+            {
+                "properties" => IsMapOf(part.Value, IsText),
+                "tags" => IsMapOf(part.Value, IsTexts),
+                "sensitive" => IsTexts(part.Value),
+                _ => true,
+            };
             Require(
-                part.Name switch
-                {
-                    "properties" => part.Value.ValueKind == JsonValueKind.Object
-                        && part.Value.EnumerateObject().All(property => IsText(property.Value)),
-                    "tags" => part.Value.ValueKind == JsonValueKind.Object && part.Value.EnumerateObject().All(property => IsTexts(property.Value)),
-                    "sensitive" => IsTexts(part.Value),
-                    _ => true,
-                },
+                isValid,
                 $"metadata.{part.Name} has another shape: properties are texts by name, tags are lists of texts by path, "
                     + "and sensitive is a list of texts");
         }
@@ -46,37 +46,50 @@ internal static class ContractShape
 
         Require(value.ValueKind == JsonValueKind.Object, "ruleSet is no object");
         RequireUniqueNames(value, "ruleSet");
-        foreach (var (list, modes) in new[] { ("migrationRules", MigrationModes), ("domainRules", DataModes), ("encodingRules", DataModes) })
+        ValidateRuleList(value, "migrationRules", MigrationModes);
+        ValidateRuleList(value, "domainRules", DataModes);
+        ValidateRuleList(value, "encodingRules", DataModes);
+    }
+
+    private static void ValidateRuleList(JsonElement ruleSet, string list, string[] modes)
+    {
+        if (!ruleSet.TryGetProperty(list, out var rules) || rules.ValueKind == JsonValueKind.Null)
         {
-            if (!value.TryGetProperty(list, out var all) || all.ValueKind == JsonValueKind.Null)
-            {
-                continue;
-            }
-
-            Require(
-                all.ValueKind == JsonValueKind.Array && all.EnumerateArray().All(rule => rule.ValueKind == JsonValueKind.Object),
-                $"ruleSet.{list} is no list of rules");
-            var names = new HashSet<string>();
-            foreach (var rule in all.EnumerateArray())
-            {
-                var name = TextOf(rule, "name") ?? throw RegistryErrors.InvalidRules($"A rule in {list} has no name.");
-                if (name.Length is 0 or > MaxNameLength
-                    || !(char.IsLetter(name[0]) || name[0] == '_')
-                    || !name.All(c => char.IsLetterOrDigit(c) || c is '_' or '-'))
-                {
-                    throw RegistryErrors.InvalidRules(
-                        $"'{name}' is no name of a rule: it begins with a letter, and has up to {MaxNameLength} letters, digits, "
-                            + "hyphens and underscores.");
-                }
-
-                if (!names.Add(name))
-                {
-                    throw RegistryErrors.InvalidRules($"Two rules in {list} have the name '{name}'.");
-                }
-
-                RequireRule(rule, name, list, modes);
-            }
+            return;
         }
+
+        var isListOfObjects = rules.ValueKind == JsonValueKind.Array
+            && rules.EnumerateArray().All(rule => rule.ValueKind == JsonValueKind.Object);
+        Require(isListOfObjects, $"ruleSet.{list} is no list of rules");
+        var names = new HashSet<string>();
+        foreach (var rule in rules.EnumerateArray())
+        {
+            var name = TextOf(rule, "name") ?? throw RegistryErrors.InvalidRules($"A rule in {list} has no name.");
+            if (!IsValidRuleName(name))
+            {
+                throw RegistryErrors.InvalidRules(
+                    $"'{name}' is no name of a rule: it begins with a letter, and has up to {MaxNameLength} letters, digits, "
+                        + "hyphens and underscores.");
+            }
+
+            if (!names.Add(name))
+            {
+                throw RegistryErrors.InvalidRules($"Two rules in {list} have the name '{name}'.");
+            }
+
+            RequireRule(rule, name, list, modes);
+        }
+    }
+
+    private static bool IsValidRuleName(string name)
+    {
+        if (name.Length is 0 or > MaxNameLength)
+        {
+            return false;
+        }
+
+        var hasValidStart = char.IsLetter(name[0]) || name[0] == '_';
+        return hasValidStart && name.All(c => char.IsLetterOrDigit(c) || c is '_' or '-');
     }
 
     private static void RequireRule(JsonElement rule, string name, string list, string[] modes)
@@ -122,14 +135,17 @@ internal static class ContractShape
     private static string? TextOf(JsonElement rule, string name) =>
         rule.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
+    private static bool IsMapOf(JsonElement value, Func<JsonElement, bool> isValid) =>
+        value.ValueKind == JsonValueKind.Object && value.EnumerateObject().All(property => isValid(property.Value));
+
     private static bool IsTexts(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsText);
 
     private static bool IsText(JsonElement value) =>
         value.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
 
-    private static void Require(bool isRight, string problem)
+    private static void Require(bool condition, string problem)
     {
-        if (!isRight)
+        if (!condition)
         {
             throw RegistryErrors.Malformed(problem);
         }

@@ -19,11 +19,21 @@ internal static class DataContract
     /// <param name="newVersion">Null for a schema that is only looked up.</param>
     public static SchemaRequest Complete(SchemaRequest request, SubjectConfig config, SchemaVersion? latest, int? newVersion)
     {
-        var metadata = MergeMetadata(MergeMetadata(config.DefaultMetadata, Present(request.Metadata) ?? latest?.Metadata), config.OverrideMetadata);
-        var rules = MergeRules(MergeRules(config.DefaultRuleSet, Present(request.RuleSet) ?? latest?.RuleSet), config.OverrideRuleSet);
-        if (newVersion is { } version && (request.Version is not (null or 0) || VersionIn(metadata) is not null))
+        var metadata = Present(request.Metadata) ?? latest?.Metadata;
+        metadata = MergeMetadata(config.DefaultMetadata, metadata);
+        metadata = MergeMetadata(metadata, config.OverrideMetadata);
+
+        var rules = Present(request.RuleSet) ?? latest?.RuleSet;
+        rules = MergeRules(config.DefaultRuleSet, rules);
+        rules = MergeRules(rules, config.OverrideRuleSet);
+
+        if (newVersion is { } version)
         {
-            metadata = WithVersion(metadata, version);
+            var tracksVersion = request.Version is not (null or 0) || VersionIn(metadata) is not null;
+            if (tracksVersion)
+            {
+                metadata = WithVersion(metadata, version);
+            }
         }
 
         return request with { Metadata = metadata, RuleSet = rules };
@@ -34,22 +44,28 @@ internal static class DataContract
     /// </summary>
     public static bool IsSame(SchemaVersion schema, SchemaVersion version)
     {
-        var wanted = VersionIn(schema.Metadata);
-        var noted = VersionIn(version.Metadata);
-        if (wanted is null == noted is null)
+        var requestedNumber = VersionIn(schema.Metadata);
+        var requestHasNumber = requestedNumber is not null;
+        var storedHasNumber = VersionIn(version.Metadata) is not null;
+        if (requestHasNumber == storedHasNumber)
         {
             return Equal(schema.Metadata, schema.RuleSet, version.Metadata, version.RuleSet);
         }
 
-        return (wanted is null || wanted == version.Version.ToString(CultureInfo.InvariantCulture))
-            && Equal(WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
+        if (requestHasNumber && requestedNumber != version.Version.ToString(CultureInfo.InvariantCulture))
+        {
+            return false;
+        }
+
+        return Equal(WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
     }
 
-    public static JsonElement WithVersion(JsonElement? metadata, int version) =>
-        MergeMetadata(
-            metadata,
-            ToElement(
-                new JsonObject { [Properties] = new JsonObject { [VersionProperty] = version.ToString(CultureInfo.InvariantCulture) } }))!.Value;
+    public static JsonElement WithVersion(JsonElement? metadata, int version)
+    {
+        var properties = new JsonObject { [VersionProperty] = version.ToString(CultureInfo.InvariantCulture) };
+        var versionMetadata = ToElement(new JsonObject { [Properties] = properties });
+        return MergeMetadata(metadata, versionMetadata)!.Value;
+    }
 
     /// <summary>Merges rules. A newer rule replaces an older one of the same name.</summary>
     public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) => Merge(older, newer, (old, added) =>
@@ -58,7 +74,7 @@ internal static class DataContract
         return [.. old.Where(rule => rule is not JsonObject jsonObject || !names.Contains(NameOf(jsonObject))), .. added];
     });
 
-    /// <param name="names">Of the rules that are left out.</param>
+    /// <param name="names">The names of the rules to remove.</param>
     public static JsonElement? WithoutRules(JsonElement? rules, IReadOnlyCollection<string> names)
     {
         if (Present(rules) is not { } present)
@@ -66,34 +82,37 @@ internal static class DataContract
             return null;
         }
 
-        var left = ToObject(present);
-        foreach (var (kind, list) in left.ToList())
+        var ruleSet = ToObject(present);
+        foreach (var (kind, list) in ruleSet.ToList())
         {
             if (list is JsonArray array)
             {
-                left[kind] = new JsonArray(
-                    [.. array.Where(rule => rule is not JsonObject jsonObject || !names.Contains(NameOf(jsonObject)))
-                        .Select(rule => rule?.DeepClone())]);
+                var kept = array.Where(node => node is not JsonObject rule || !names.Contains(NameOf(rule)));
+                ruleSet[kind] = CloneToArray(kept);
             }
         }
 
-        return ToElement(left);
+        return ToElement(ruleSet);
     }
 
     /// <summary>A property of the metadata; null where there is none.</summary>
-    public static string? PropertyOf(JsonElement? metadata, string name) =>
-        Present(metadata) is { } value
-            && value.TryGetProperty(Properties, out var properties)
-            && properties.ValueKind == JsonValueKind.Object
-            && properties.TryGetProperty(name, out var property)
-            ? property.ToString()
-            : null;
+    public static string? PropertyOf(JsonElement? metadata, string name)
+    {
+        if (Present(metadata) is not { } value
+            || !value.TryGetProperty(Properties, out var properties)
+            || properties.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        return properties.TryGetProperty(name, out var property) ? property.ToString() : null;
+    }
 
     private static JsonElement? MergeMetadata(JsonElement? older, JsonElement? newer) =>
         Merge(older, newer, (old, added) => [.. old.Concat(added).DistinctBy(node => node?.ToString())]);
 
-    /// <summary>Merges two objects: nested objects member by member, and lists with <paramref name="join"/>.</summary>
-    private static JsonElement? Merge(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> join)
+    /// <summary>Merges two objects: nested objects member by member, and lists with <paramref name="mergeLists"/>.</summary>
+    private static JsonElement? Merge(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> mergeLists)
     {
         if (Present(older) is not { } old || Present(newer) is not { } added)
         {
@@ -105,18 +124,23 @@ internal static class DataContract
         {
             merged[name] = (merged[name], value) switch
             {
-                (JsonObject left, JsonObject right) =>
-                    new JsonObject(
-                        left.Where(pair => !right.ContainsKey(pair.Key))
-                            .Concat(right)
-                            .Select(pair => KeyValuePair.Create(pair.Key, pair.Value?.DeepClone()))),
-                (JsonArray left, JsonArray right) => new JsonArray([.. join(left, right).Select(node => node?.DeepClone())]),
+                (JsonObject left, JsonObject right) => MergeMembers(left, right),
+                (JsonArray left, JsonArray right) => CloneToArray(mergeLists(left, right)),
                 _ => value?.DeepClone(),
             };
         }
 
         return ToElement(merged);
     }
+
+    private static JsonObject MergeMembers(JsonObject older, JsonObject newer)
+    {
+        var members = older.Where(pair => !newer.ContainsKey(pair.Key)).Concat(newer);
+        return new JsonObject(members.Select(pair => KeyValuePair.Create(pair.Key, pair.Value?.DeepClone())));
+    }
+
+    private static JsonArray CloneToArray(IEnumerable<JsonNode?> nodes) =>
+        new([.. nodes.Select(node => node?.DeepClone())]);
 
     private static string? VersionIn(JsonElement? metadata) => PropertyOf(metadata, VersionProperty);
 
@@ -128,9 +152,9 @@ internal static class DataContract
             return Present(metadata) ?? Empty;
         }
 
-        var left = ToObject(metadata!.Value);
-        left[Properties]!.AsObject().Remove(VersionProperty);
-        return ToElement(left);
+        var copy = ToObject(metadata!.Value);
+        copy[Properties]!.AsObject().Remove(VersionProperty);
+        return ToElement(copy);
     }
 
     private static bool Equal(JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>

@@ -19,8 +19,9 @@ internal static class Deletion
         RequireNoReferrers(state, version, permanent);
         if (!permanent)
         {
-            return new WriteDecision<int>(
-                version.Version, [.. state.LiveVersionsOf(subject).Count() == 1 ? SettingsOf(state, subject) : [], Softly(version)]);
+            var isLastLiveVersion = state.LiveVersionsOf(subject).Count() == 1;
+            var settingTombstones = isLastLiveVersion ? SettingsOf(state, subject) : [];
+            return new WriteDecision<int>(version.Version, [.. settingTombstones, Softly(version)]);
         }
 
         if (!version.Deleted)
@@ -31,25 +32,30 @@ internal static class Deletion
         return new WriteDecision<int>(version.Version, ForGood(state, [version]));
     }
 
-    /// <param name="begun">
+    /// <param name="earlierAttempt">
     /// The versions from an earlier attempt of the same request. Another registry's write interrupted that attempt, and some of
     /// them are already deleted.
     /// </param>
     /// <returns>The numbers of the versions that were deleted.</returns>
     /// <inheritdoc cref="DeleteVersion" path="/exception"/>
     public static WriteDecision<IReadOnlyList<int>> DeleteSubject(
-        RegistryState state, string subject, bool permanent, IReadOnlyList<int>? begun = null)
+        RegistryState state, string subject, bool permanent, IReadOnlyList<int>? earlierAttempt = null)
     {
         List<SchemaVersion> versions = [.. permanent ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)];
-        if (versions.Count == 0 && begun is not null)
+        if (versions.Count == 0 && earlierAttempt is not null)
         {
             // The other registry has deleted the rest.
-            return new WriteDecision<IReadOnlyList<int>>(begun, []);
+            return new WriteDecision<IReadOnlyList<int>>(earlierAttempt, []);
+        }
+
+        if (state.VersionsOf(subject).IsEmpty)
+        {
+            throw RegistryErrors.SubjectNotFound(subject);
         }
 
         if (versions.Count == 0)
         {
-            throw state.VersionsOf(subject).IsEmpty ? RegistryErrors.SubjectNotFound(subject) : RegistryErrors.SubjectSoftDeleted(subject);
+            throw RegistryErrors.SubjectSoftDeleted(subject);
         }
 
         Levels.RequireWritable(state, subject);
@@ -60,16 +66,21 @@ internal static class Deletion
             throw RegistryErrors.SubjectNotSoftDeleted(subject);
         }
 
-        return new WriteDecision<IReadOnlyList<int>>(
-            [.. versions.Select(version => version.Version).Union(begun ?? []).Order()],
-            permanent ? ForGood(state, versions) : [.. SettingsOf(state, subject), .. versions.Select(Softly)]);
+        List<int> numbers = [.. versions.Select(version => version.Version).Union(earlierAttempt ?? []).Order()];
+        if (permanent)
+        {
+            return new(numbers, ForGood(state, versions));
+        }
+
+        return new(numbers, [.. SettingsOf(state, subject), .. versions.Select(Softly)]);
     }
 
     /// <exception cref="Http.RejectedException">Other schemas refer to the version.</exception>
     /// <remarks>A soft-deleted referrer blocks a permanent deletion: records may still need it, and so the schemas that it references.</remarks>
     public static void RequireNoReferrers(RegistryState state, SchemaVersion version, bool permanent, string? except = null)
     {
-        if (state.ReferrersOf(version).Any(other => (permanent || !other.Deleted) && other.Subject != except))
+        var referrers = state.ReferrersOf(version).Where(referrer => referrer.Subject != except);
+        if (referrers.Any(referrer => permanent || !referrer.Deleted))
         {
             throw RegistryErrors.ReferenceExists(version.Subject, version.Version);
         }

@@ -3,7 +3,7 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Refuses registrations after which a producer would write in clear what its subject encrypts.</summary>
+/// <summary>Refuses a registration that would let a producer write plaintext where its subject's rules encrypt.</summary>
 /// <remarks>
 /// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an id of its own comes from
 /// an administrator, and is not checked.
@@ -15,14 +15,25 @@ internal static class EncryptionGuard
     /// <exception cref="Http.RejectedException">The version encrypts less than the newest one.</exception>
     public static SchemaVersion Require(SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
     {
-        if (request.RuleSet is not null || request.Id >= 0
-            || state.LiveVersionsOf(version.Subject).LastOrDefault() is not { RuleSet: not null } latest || latest.Version == version.Version
-            || SchemaRules.Of(latest.Metadata, latest.RuleSet) is not { Encrypts: true } wanted)
+        var isFromAdministrator = request.RuleSet is not null || request.Id >= 0;
+        if (isFromAdministrator)
         {
             return version;
         }
 
-        var problem = wanted.FindLostEncryption(
+        var latest = state.LiveVersionsOf(version.Subject).LastOrDefault();
+        if (latest?.RuleSet is null || latest.Version == version.Version)
+        {
+            return version;
+        }
+
+        var latestRules = SchemaRules.Of(latest.Metadata, latest.RuleSet);
+        if (latestRules is not { Encrypts: true })
+        {
+            return version;
+        }
+
+        var problem = latestRules.FindLostEncryption(
             reader.Read(state, latest), SchemaRules.Of(version.Metadata, version.RuleSet), reader.Read(state, version));
         if (problem is not null)
         {

@@ -31,9 +31,10 @@ internal static class InlineTags
             return null;
         }
 
-        List<EntityTags> found =
-            [.. EntitiesOf(format, Parse(text)).Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), TagsOf(entity.Node)))
-                .Where(entity => entity.Tags.Any(tag => wanted.Contains(AllTags) || wanted.Contains(tag)))];
+        var found = EntitiesOf(format, Parse(text))
+            .Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), TagsOf(entity.Node)))
+            .Where(entity => entity.Tags.Any(tag => wanted.Contains(AllTags) || wanted.Contains(tag)))
+            .ToList();
         return found.Count > 0 ? found : null;
     }
 
@@ -55,17 +56,17 @@ internal static class InlineTags
         var entities = EntitiesOf(format, root).ToList();
         foreach (var change in added ?? [])
         {
-            Set(change, tags => tags.Union(change.Tags));
+            UpdateTags(change, tags => tags.Union(change.Tags));
         }
 
         foreach (var change in removed ?? [])
         {
-            Set(change, tags => tags.Except(change.Tags));
+            UpdateTags(change, tags => tags.Except(change.Tags));
         }
 
         return root!.ToJsonString(RegistryJson.Relaxed.Options);
 
-        void Set(EntityTags change, Func<IEnumerable<string>, IEnumerable<string>> decide)
+        void UpdateTags(EntityTags change, Func<IEnumerable<string>, IEnumerable<string>> update)
         {
             if (change is not { SchemaEntity.EntityPath: not null, Tags: not null })
             {
@@ -75,7 +76,7 @@ internal static class InlineTags
             var path = change.SchemaEntity.EntityPath.TrimStart('.');
             var entity = entities.Find(candidate => candidate.Type == change.SchemaEntity.EntityType && candidate.Path == path)
                 ?? throw RegistryErrors.InvalidSchema($"The schema has nothing at the path '{change.SchemaEntity.EntityPath}' to tag");
-            List<string> tags = [.. decide(TagsOf(entity.Node))];
+            List<string> tags = [.. update(TagsOf(entity.Node))];
             entity.Node.Remove(TagsMember);
             if (tags.Count > 0)
             {
@@ -92,11 +93,11 @@ internal static class InlineTags
 
     private static List<string> TagsOf(JsonObject node) => node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
 
-    private static IEnumerable<Entity> InAvro(JsonNode? type, string? enclosing)
+    private static IEnumerable<Entity> InAvro(JsonNode? type, string? enclosingNamespace)
     {
         if (type is JsonArray union)
         {
-            return union.SelectMany(branch => InAvro(branch, enclosing));
+            return union.SelectMany(branch => InAvro(branch, enclosingNamespace));
         }
 
         if (type is not JsonObject node)
@@ -106,22 +107,35 @@ internal static class InlineTags
 
         if (node["fields"] is not JsonArray fields)
         {
-            return new[] { "type", "items", "values" }.SelectMany(part => InAvro(node[part], enclosing));
+            return new[] { "type", "items", "values" }.SelectMany(part => InAvro(node[part], enclosingNamespace));
         }
 
-        var name = node["name"]!.ToString();
-        var space = name.Contains('.') ? name[..name.LastIndexOf('.')] : node["namespace"]?.ToString() ?? enclosing;
-        var fullName = name.Contains('.') || string.IsNullOrEmpty(space) ? name : $"{space}.{name}";
-        return
-        [
-            new Entity(fullName, RecordType, node),
-            .. fields.OfType<JsonObject>()
-                .SelectMany(field => InAvro(field["type"], space).Prepend(new Entity($"{fullName}.{field["name"]}", FieldType, field))),
-        ];
+        var (recordNamespace, fullName) = ResolveAvroName(node, enclosingNamespace);
+        List<Entity> entities = [new Entity(fullName, RecordType, node)];
+        foreach (var field in fields.OfType<JsonObject>())
+        {
+            entities.Add(new Entity($"{fullName}.{field["name"]}", FieldType, field));
+            entities.AddRange(InAvro(field["type"], recordNamespace));
+        }
+
+        return entities;
+    }
+
+    private static (string? Namespace, string FullName) ResolveAvroName(JsonObject record, string? enclosingNamespace)
+    {
+        var name = record["name"]!.ToString();
+        if (name.Contains('.'))
+        {
+            return (name[..name.LastIndexOf('.')], name);
+        }
+
+        var recordNamespace = record["namespace"]?.ToString() ?? enclosingNamespace;
+        var fullName = string.IsNullOrEmpty(recordNamespace) ? name : $"{recordNamespace}.{name}";
+        return (recordNamespace, fullName);
     }
 
     /// <param name="isField">Whether this is a property's schema. Its tags then belong to the property.</param>
-    private static IEnumerable<Entity> InJson(JsonNode? schema, string scope, bool isField)
+    private static List<Entity> InJson(JsonNode? schema, string scope, bool isField)
     {
         if (schema is not JsonObject node)
         {
@@ -129,19 +143,34 @@ internal static class InlineTags
         }
 
         var path = $"{scope}object";
-        var definitions = new[] { "definitions", "$defs" }.SelectMany(
-            kind => (node[kind] as JsonObject ?? []).SelectMany(pair => InJson(pair.Value, $"{path}.{kind}.{pair.Key}.", isField: false)));
-        return
-        [
-            .. node["properties"] is JsonObject properties
-                ? (isField ? [] : new[] { new Entity(path, RecordType, node) })
-                    .Concat(properties.Where(property => property.Value is JsonObject).SelectMany(property =>
-                        InJson(property.Value, $"{path}.{property.Key}.", isField: true)
-                            .Prepend(new Entity($"{path}.{property.Key}", FieldType, property.Value!.AsObject()))))
-                : [],
-            .. InJson(node["items"], $"{scope}array.", isField: false),
-            .. definitions,
-        ];
+        var entities = new List<Entity>();
+        if (node["properties"] is JsonObject properties)
+        {
+            if (!isField)
+            {
+                entities.Add(new Entity(path, RecordType, node));
+            }
+
+            foreach (var (name, value) in properties)
+            {
+                if (value is JsonObject property)
+                {
+                    entities.Add(new Entity($"{path}.{name}", FieldType, property));
+                    entities.AddRange(InJson(property, $"{path}.{name}.", isField: true));
+                }
+            }
+        }
+
+        entities.AddRange(InJson(node["items"], $"{scope}array.", isField: false));
+        foreach (var keyword in new[] { "definitions", "$defs" })
+        {
+            foreach (var (name, definition) in node[keyword] as JsonObject ?? [])
+            {
+                entities.AddRange(InJson(definition, $"{path}.{keyword}.{name}.", isField: false));
+            }
+        }
+
+        return entities;
     }
 
     private sealed record Entity(string Path, string Type, JsonObject Node);

@@ -30,11 +30,16 @@ internal static class Levels
     /// <summary>Whether registrations in this mode keep the ids and versions from another registry.</summary>
     public static bool TakesIds(string mode) => mode is Import or Forward;
 
-    public static string ModeOf(RegistryState state, string? subject) =>
+    public static string ModeOf(RegistryState state, string? subject)
+    {
         // This global mode makes the whole registry read-only, regardless of the modes of subjects.
-        state.Modes.GetValueOrDefault("") is { Mode: ReadOnlyOverride }
-            ? ReadOnlyOverride
-            : state.InScope(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
+        if (state.Modes.GetValueOrDefault("") is { Mode: ReadOnlyOverride })
+        {
+            return ReadOnlyOverride;
+        }
+
+        return state.InScope(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
+    }
 
     /// <summary>Takes each setting from the nearest level that has it. An alias is never inherited.</summary>
     public static SubjectConfig ConfigOf(RegistryState state, string? subject)
@@ -44,20 +49,20 @@ internal static class Levels
         return new SubjectConfig(Subject: null)
         {
             Alias = state.Configs.GetValueOrDefault(subject ?? "")?.Alias,
-            Normalize = Nearest(config => config.Normalize),
-            ValidateFields = Nearest(config => config.ValidateFields),
-            ValidateRules = Nearest(config => config.ValidateRules),
-            CompatibilityLevel = levels.Find(config => config.CompatibilityLevel is not null)?.CompatibilityLevel ?? Compatibility.Backward,
-            CompatibilityGroup = levels.Find(config => config.CompatibilityGroup is not null)?.CompatibilityGroup,
-            CompatibilityPolicy = levels.Find(config => config.CompatibilityPolicy is not null)?.CompatibilityPolicy,
-            DefaultMetadata = Nearest(config => config.DefaultMetadata),
-            OverrideMetadata = Nearest(config => config.OverrideMetadata),
-            DefaultRuleSet = Nearest(config => config.DefaultRuleSet),
-            OverrideRuleSet = Nearest(config => config.OverrideRuleSet),
+            Normalize = FindNearest(config => config.Normalize),
+            ValidateFields = FindNearest(config => config.ValidateFields),
+            ValidateRules = FindNearest(config => config.ValidateRules),
+            CompatibilityLevel = FindNearest(config => config.CompatibilityLevel) ?? Compatibility.Backward,
+            CompatibilityGroup = FindNearest(config => config.CompatibilityGroup),
+            CompatibilityPolicy = FindNearest(config => config.CompatibilityPolicy),
+            DefaultMetadata = FindNearest(config => config.DefaultMetadata),
+            OverrideMetadata = FindNearest(config => config.OverrideMetadata),
+            DefaultRuleSet = FindNearest(config => config.DefaultRuleSet),
+            OverrideRuleSet = FindNearest(config => config.OverrideRuleSet),
         };
 
-        T? Nearest<T>(Func<SubjectConfig, T?> setting)
-            where T : struct => levels.Select(setting).FirstOrDefault(value => value is not null);
+        T? FindNearest<T>(Func<SubjectConfig, T> setting) =>
+            levels.Select(setting).FirstOrDefault(value => value is not null);
     }
 
     /// <exception cref="Http.RejectedException">The mode forbids changes.</exception>

@@ -6,10 +6,18 @@ namespace Milena.SchemaRegistry.Rules;
 internal static class OtherContexts
 {
     /// <summary>The subjects of this name in other contexts; none if the subject names a context.</summary>
-    public static IEnumerable<string> Namesakes(RegistryState state, string subject) => SubjectName.ContextOf(subject) != SubjectName.DefaultContext
-        ? []
-        : state.HighestIds.Keys.Where(context => context != SubjectName.DefaultContext).Order(StringComparer.Ordinal)
-            .Select(context => $":{context}:{subject}").Where(state.Subjects.ContainsKey);
+    public static IEnumerable<string> Namesakes(RegistryState state, string subject)
+    {
+        if (SubjectName.ContextOf(subject) != SubjectName.DefaultContext)
+        {
+            return [];
+        }
+
+        var otherContexts = state.HighestIds.Keys
+            .Where(context => context != SubjectName.DefaultContext)
+            .Order(StringComparer.Ordinal);
+        return otherContexts.Select(context => $":{context}:{subject}").Where(state.Subjects.ContainsKey);
+    }
 
     /// <param name="find">Throws an error with the status 404 if a subject does not have what is looked for.</param>
     /// <exception cref="RejectedException">No context has it. The error is that of the subject itself.</exception>
@@ -27,7 +35,7 @@ internal static class OtherContexts
                 {
                     return find(other);
                 }
-                catch (RejectedException there) when (IsNotFound(there) || there.ErrorCode == RegistryErrors.InvalidSchemaCode)
+                catch (RejectedException error) when (IsNotFound(error) || error.ErrorCode == RegistryErrors.InvalidSchemaCode)
                 {
                     // The references of a schema may be missing in that context. The next one may have it.
                 }
@@ -41,7 +49,7 @@ internal static class OtherContexts
     public static ContextId IdOf(RegistryState state, string subject, int id)
     {
         var owner = Namesakes(state, subject).Prepend(subject)
-            .FirstOrDefault(namesake => state.VersionsOf(namesake).Values.Any(version => version.Id == id));
+            .FirstOrDefault(candidate => state.VersionsOf(candidate).Values.Any(version => version.Id == id));
         return new ContextId(SubjectName.ContextOf(owner ?? subject), id);
     }
 

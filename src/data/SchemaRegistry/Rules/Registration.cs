@@ -23,26 +23,18 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// <exception cref="Http.RejectedException">The schema is invalid or incompatible, or the subject's mode forbids it.</exception>
     public WriteDecision<SchemaVersion> Register(RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
     {
-        var sent = request;
+        var originalRequest = request;
         // Lists are compared by reference, and many clients send an empty one.
-        var asked = (Request: request.References is [] ? request with { References = null } : request, Normalize: normalize);
-        if (_repeated.TryGetValue(state, out var repeated) && repeated.TryGetValue(subject, out var last) && last.Asked == asked)
+        var comparableRequest = request.References is [] ? request with { References = null } : request;
+        var cacheKey = (Request: comparableRequest, Normalize: normalize);
+        if (_repeated.TryGetValue(state, out var repeated)
+            && repeated.TryGetValue(subject, out var last)
+            && last.CacheKey == cacheKey)
         {
             return new WriteDecision<SchemaVersion>(last.Version, []);
         }
 
-        if (!SubjectName.IsValid(subject))
-        {
-            throw RegistryErrors.InvalidSubject(subject);
-        }
-
-        if (request.PropagateSchemaTags == true)
-        {
-            throw RegistryErrors.Unsupported("'propagateSchemaTags'");
-        }
-
-        ContractShape.RequireMetadata(request.Metadata);
-        ContractShape.RequireRules(request.RuleSet);
+        ValidateRequest(subject, request);
         request = WithTags(request);
         var config = Levels.ConfigOf(state, subject);
         var mode = Levels.ModeOf(state, subject);
@@ -51,10 +43,10 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         // An existing registration succeeds in any mode, because producers register their schemas again at each start.
         if (!config.CompletesSchemas && FindRegistered(state, subject, request, normalize) is { } registered)
         {
-            EncryptionGuard.Require(reader, state, sent, registered);
-            if (asked.Request is { Schema.Length: <= MaxRememberedChars, References: null, Metadata: null, RuleSet: null })
+            EncryptionGuard.Require(reader, state, originalRequest, registered);
+            if (cacheKey.Request is { Schema.Length: <= MaxRememberedChars, References: null, Metadata: null, RuleSet: null })
             {
-                _repeated.GetOrCreateValue(state)[subject] = new Repetition(asked, registered);
+                _repeated.GetOrCreateValue(state)[subject] = new Repetition(cacheKey, registered);
             }
 
             return new WriteDecision<SchemaVersion>(registered, []);
@@ -71,10 +63,11 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, RequireText(request), request.References);
         var schema = Describe(state, subject, parsed, request, normalize);
         if (request.Version is null or 0
-            && Find(state, schema, parsed, normalize, withDeleted: false) is { } same
-            && (request.Id is null or < 0 || request.Id == same.Id))
+            && Find(state, schema, parsed, normalize, withDeleted: false) is { } existing
+            && AcceptsId(request, existing.Id))
         {
-            return new WriteDecision<SchemaVersion>(EncryptionGuard.Require(reader, state, sent, same), []);
+            EncryptionGuard.Require(reader, state, originalRequest, existing);
+            return new WriteDecision<SchemaVersion>(existing, []);
         }
 
         if (Levels.TakesIds(mode))
@@ -89,30 +82,21 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
                 throw RegistryErrors.InvalidSchema($"The subject's next version is {newVersion}, and the request says {request.Version}");
             }
 
-            if (!force
-                && compatibility.FindProblems(state, subject, parsed, schema.Metadata, state.LiveVersionsOf(subject)) is { Count: > 0 } problems)
+            if (!force)
             {
-                throw RegistryErrors.Incompatible(subject, problems);
+                RequireCompatible(state, schema, parsed);
             }
         }
 
-        schema = schema with { Version = request.Version > 0 ? request.Version.Value : newVersion, Id = IdOf(state, schema, request.Id) };
+        var number = request.Version > 0 ? request.Version.Value : newVersion;
+        schema = schema with { Version = number, Id = IdOf(state, schema, request.Id) };
         if (schema is { Id: < 0 } or { Version: < 0 })
         {
             throw RegistryErrors.NotPermitted($"Subject {subject} gets no further version: the highest id or version number is taken.");
         }
 
-        var versions = state.VersionsOf(subject).Values;
-        return new WriteDecision<SchemaVersion>(EncryptionGuard.Require(reader, state, sent, schema),
-        [
-            // An import may replace a version that has another id. Save the highest ids, or compaction would free that id.
-            .. versions.Where(old => old.Version == schema.Version && old.Id != schema.Id)
-                .Select(_ => new KeyValuePair<RecordKey, byte[]?>(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))),
-            new(RecordKey.Of(schema.Key), RegistryState.ToBytes(schema)),
-            // Remove soft-deleted versions with the same schema, which the new one replaces, unless other schemas reference them.
-            .. versions.Where(old => old.Deleted && old.Id == schema.Id && old.Version < schema.Version && !state.ReferrersOf(old).Any())
-                .Select(old => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(old.Key), null)),
-        ]);
+        EncryptionGuard.Require(reader, state, originalRequest, schema);
+        return new WriteDecision<SchemaVersion>(schema, CreateRegistrationRecords(state, schema));
     }
 
     /// <summary>Registers a version of a subject again, with other tags, metadata or rules.</summary>
@@ -120,7 +104,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// <inheritdoc cref="Register" path="/exception"/>
     public WriteDecision<SchemaVersion> ChangeTags(RegistryState state, string subject, int number, TagRequest request)
     {
-        if (request.RuleSet is not null && (request.RulesToMerge is not null || request.RulesToRemove is not null))
+        var editsRules = request.RulesToMerge is not null || request.RulesToRemove is not null;
+        if (request.RuleSet is not null && editsRules)
         {
             throw RegistryErrors.InvalidRules("A request has either a ruleSet, or rulesToMerge and rulesToRemove.");
         }
@@ -128,10 +113,13 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         ContractShape.RequireRules(request.RulesToMerge);
         var version = VersionNumber.Find(state, subject, number, withDeleted: false);
         var rules = request.RuleSet;
-        if (request.RulesToMerge is not null || request.RulesToRemove is not null)
+        if (editsRules)
         {
             rules = DataContract.MergeRules(state.LiveVersionsOf(subject).Last().RuleSet, request.RulesToMerge);
-            rules = request.RulesToRemove is { Count: > 0 } removed ? DataContract.WithoutRules(rules, removed) : rules;
+            if (request.RulesToRemove is { Count: > 0 } removed)
+            {
+                rules = DataContract.WithoutRules(rules, removed);
+            }
         }
 
         return Register(
@@ -154,7 +142,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// <exception cref="Http.RejectedException">The subject has none, or the schema is invalid.</exception>
     public SchemaVersion Find(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
-        if (!(withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)).Any())
+        var versions = withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject);
+        if (!versions.Any())
         {
             throw RegistryErrors.SubjectNotFound(subject);
         }
@@ -163,6 +152,61 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         normalize |= Levels.ConfigOf(state, subject).Normalize == true;
         return Lookup(state, subject, request, normalize, withDeleted) ?? throw RegistryErrors.SchemaNotInSubject(subject);
     }
+
+    private static void ValidateRequest(string subject, SchemaRequest request)
+    {
+        if (!SubjectName.IsValid(subject))
+        {
+            throw RegistryErrors.InvalidSubject(subject);
+        }
+
+        if (request.PropagateSchemaTags == true)
+        {
+            throw RegistryErrors.Unsupported("'propagateSchemaTags'");
+        }
+
+        ContractShape.RequireMetadata(request.Metadata);
+        ContractShape.RequireRules(request.RuleSet);
+    }
+
+    private void RequireCompatible(RegistryState state, SchemaVersion schema, ParsedSchema parsed)
+    {
+        var previous = state.LiveVersionsOf(schema.Subject);
+        var problems = compatibility.FindProblems(state, schema.Subject, parsed, schema.Metadata, previous);
+        if (problems.Count > 0)
+        {
+            throw RegistryErrors.Incompatible(schema.Subject, problems);
+        }
+    }
+
+    private static List<KeyValuePair<RecordKey, byte[]?>> CreateRegistrationRecords(
+        RegistryState state, SchemaVersion schema)
+    {
+        var records = new List<KeyValuePair<RecordKey, byte[]?>>();
+        var versions = state.VersionsOf(schema.Subject);
+
+        // An import may replace a version that has another id. Save the highest ids, or compaction would free that id.
+        if (versions.TryGetValue(schema.Version, out var replaced) && replaced.Id != schema.Id)
+        {
+            records.Add(new(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds)));
+        }
+
+        records.Add(new(RecordKey.Of(schema.Key), RegistryState.ToBytes(schema)));
+
+        // Remove soft-deleted versions with the same schema, which the new one replaces, unless other schemas reference them.
+        foreach (var old in versions.Values)
+        {
+            var isSuperseded = old.Deleted && old.Id == schema.Id && old.Version < schema.Version;
+            if (isSuperseded && !state.ReferrersOf(old).Any())
+            {
+                records.Add(new(RecordKey.Of(old.Key), null));
+            }
+        }
+
+        return records;
+    }
+
+    private static bool AcceptsId(SchemaRequest request, int id) => request.Id is null or < 0 || request.Id == id;
 
     /// <summary>The existing version that a registration would only repeat. If the request gives an id or a version, it must match.</summary>
     private SchemaVersion? FindRegistered(RegistryState state, string subject, SchemaRequest request, bool normalize)
@@ -176,16 +220,17 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         if (request.Version is null or 0 or VersionNumber.Latest)
         {
-            return request.Id is null or < 0 || request.Id == found.Id ? found : null;
+            return AcceptsId(request, found.Id) ? found : null;
         }
 
         // A schema may have been imported with several versions.
-        return request.Id == found.Id
-            && state.VersionsOf(subject).TryGetValue(request.Version.Value, out var version)
-            && !version.Deleted
-            && version.Id == found.Id
-            ? version
-            : null;
+        if (request.Id != found.Id || !state.VersionsOf(subject).TryGetValue(request.Version.Value, out var version))
+        {
+            return null;
+        }
+
+        var isMatch = !version.Deleted && version.Id == found.Id;
+        return isMatch ? version : null;
     }
 
     /// <summary>Looks a schema up as it was sent, and then with the metadata and rules that a registration would add.</summary>
@@ -203,27 +248,49 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return Find(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, normalize, withDeleted);
     }
 
-    private static SchemaVersion Describe(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize) => new(
-        subject,
-        0,
-        0,
-        SchemaTypes.Written(parsed.Format),
-        request.References is { Count: > 0 } references ? [.. references.Select(reference => state.WithNumber(subject, reference))] : null,
-        request.Metadata,
-        request.RuleSet,
-        normalize ? parsed.NormalizedText : parsed.CanonicalText,
-        Deleted: false);
+    private static SchemaVersion Describe(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    {
+        IReadOnlyList<SchemaReference>? references = null;
+        if (request.References is { Count: > 0 })
+        {
+            references = [.. request.References.Select(reference => state.WithNumber(subject, reference))];
+        }
+
+        var text = normalize ? parsed.NormalizedText : parsed.CanonicalText;
+        return new SchemaVersion(
+            subject,
+            Version: 0,
+            Id: 0,
+            SchemaTypes.Written(parsed.Format),
+            references,
+            request.Metadata,
+            request.RuleSet,
+            text,
+            Deleted: false);
+    }
 
     /// <summary>A request without a schema reuses the latest one, and so changes only its metadata or rules.</summary>
-    private static SchemaRequest WithText(SchemaRequest request, SchemaVersion? latest) =>
-        string.IsNullOrWhiteSpace(request.Schema) && latest is not null
-        ? request with { Schema = latest.Schema, SchemaType = latest.SchemaType, References = latest.References }
-        : request;
+    private static SchemaRequest WithText(SchemaRequest request, SchemaVersion? latest)
+    {
+        if (!string.IsNullOrWhiteSpace(request.Schema) || latest is null)
+        {
+            return request;
+        }
 
-    private static SchemaRequest WithTags(SchemaRequest request) =>
-        (request.SchemaTagsToAdd, request.SchemaTagsToRemove) is (null or [], null or []) || SchemaTypes.Find(request.SchemaType) is not { } format
-        ? request
-        : request with { Schema = InlineTags.Change(format, RequireText(request), request.SchemaTagsToAdd, request.SchemaTagsToRemove) };
+        return request with { Schema = latest.Schema, SchemaType = latest.SchemaType, References = latest.References };
+    }
+
+    private static SchemaRequest WithTags(SchemaRequest request)
+    {
+        var changesTags = request.SchemaTagsToAdd is { Count: > 0 } || request.SchemaTagsToRemove is { Count: > 0 };
+        if (!changesTags || SchemaTypes.Find(request.SchemaType) is not { } format)
+        {
+            return request;
+        }
+
+        var text = InlineTags.Change(format, RequireText(request), request.SchemaTagsToAdd, request.SchemaTagsToRemove);
+        return request with { Schema = text };
+    }
 
     private static string RequireText(SchemaRequest request)
     {
@@ -240,20 +307,40 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// in another spelling, that spelling stays: one id has one text.
     /// </summary>
     /// <remarks>A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.</remarks>
-    private string ImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize) =>
-        state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(schema.Subject), request.Id!.Value)) is [var other, ..]
-            && HasText(state, schema, parsed, other, normalize)
-            ? other.Schema
-            : Base64.IsValid(request.Schema) ? parsed.CanonicalText : request.Schema!.TrimStart('\uFEFF');
+    private string ImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    {
+        var id = new ContextId(SubjectName.ContextOf(schema.Subject), request.Id!.Value);
+        if (state.ById.GetValueOrDefault(id) is [var other, ..] && HasText(state, schema, parsed, other, normalize))
+        {
+            return other.Schema;
+        }
+
+        if (Base64.IsValid(request.Schema))
+        {
+            return parsed.CanonicalText;
+        }
+
+        return request.Schema!.TrimStart('\uFEFF');
+    }
 
     private SchemaVersion? Find(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
     {
         var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
-        return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id) && versions.Find(version => version.Id == id) is { } same
-            ? same
-            : Spelled(normalized: false) ?? (normalize ? Spelled(normalized: true) : null);
+        if (state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id)
+            && versions.Find(version => version.Id == id) is { } exactMatch)
+        {
+            return exactMatch;
+        }
 
-        SchemaVersion? Spelled(bool normalized) => versions.Find(
+        var match = FindByText(normalized: false);
+        if (match is null && normalize)
+        {
+            match = FindByText(normalized: true);
+        }
+
+        return match;
+
+        SchemaVersion? FindByText(bool normalized) => versions.Find(
             version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version, normalized));
     }
 
@@ -266,7 +353,12 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         if (state.ReferencesOf(schema).SequenceEqual(state.ReferencesOf(version)))
         {
             var stored = reader.TryRead(state, version);
-            return normalized ? stored?.NormalizedText == parsed.NormalizedText : stored?.CanonicalText == parsed.CanonicalText;
+            if (normalized)
+            {
+                return stored?.NormalizedText == parsed.NormalizedText;
+            }
+
+            return stored?.CanonicalText == parsed.CanonicalText;
         }
 
         return schema.References is null && reader.TryRead(state, version)?.TextAs(SchemaReader.Resolved) == parsed.TextAs(SchemaReader.Resolved);
@@ -292,24 +384,28 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
     }
 
-    private int IdOf(RegistryState state, SchemaVersion schema, int? wanted)
+    private int IdOf(RegistryState state, SchemaVersion schema, int? requestedId)
     {
         var context = SubjectName.ContextOf(schema.Subject);
-        if (wanted is not >= 0)
+        if (requestedId is null or < 0)
         {
-            return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id)
-                ? id
-                : newId?.Invoke(state.NextId(context)) ?? state.NextId(context);
+            if (state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var existingId))
+            {
+                return existingId;
+            }
+
+            var nextId = state.NextId(context);
+            return newId?.Invoke(nextId) ?? nextId;
         }
 
-        if (state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]
+        if (state.ById.GetValueOrDefault(new ContextId(context, requestedId.Value)) is [var other, ..]
             && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema))
         {
-            throw RegistryErrors.NotPermitted($"The id {wanted} belongs to another schema. Import this one with a free id.");
+            throw RegistryErrors.NotPermitted($"The id {requestedId} belongs to another schema. Import this one with a free id.");
         }
 
-        return wanted.Value;
+        return requestedId.Value;
     }
 
-    private sealed record Repetition((SchemaRequest Request, bool Normalize) Asked, SchemaVersion Version);
+    private sealed record Repetition((SchemaRequest Request, bool Normalize) CacheKey, SchemaVersion Version);
 }

@@ -21,7 +21,7 @@ internal sealed class SchemaReader
         try
         {
             // A registered schema must stay readable: brokers validate records with it.
-            using var held = isRegistered ? null : Http.RequestMemory.ReserveForSchema(text);
+            using var reservation = isRegistered ? null : Http.RequestMemory.ReserveForSchema(text);
             return ParsedSchema.Parse(format, text, Resolve(state, subject, references, [], depth: 0), isRegistered);
         }
         catch (InvalidSchemaException e)
@@ -67,16 +67,21 @@ internal sealed class SchemaReader
     /// gives a Protobuf descriptor.
     /// </summary>
     /// <param name="format">Null or any other value for the text as it is.</param>
-    public SchemaVersion ReadAs(RegistryState state, SchemaVersion version, string? format) =>
-        format is Resolved or "serialized"
-            ? version with { Schema = Read(state, version).TextAs(format), RegisteredText = version.Schema }
-            : version;
+    public SchemaVersion ReadAs(RegistryState state, SchemaVersion version, string? format)
+    {
+        if (format is not (Resolved or "serialized"))
+        {
+            return version;
+        }
+
+        return version with { Schema = Read(state, version).TextAs(format), RegisteredText = version.Schema };
+    }
 
     private static List<ReferencedSchema> Resolve(
         RegistryState state,
         string subject,
         IReadOnlyList<SchemaReference>? references,
-        Dictionary<SubjectVersion, List<ReferencedSchema>> known,
+        Dictionary<SubjectVersion, List<ReferencedSchema>> cache,
         int depth)
     {
         if (depth > MaxReferenceDepth)
@@ -84,26 +89,37 @@ internal sealed class SchemaReader
             throw RegistryErrors.InvalidSchema($"References go deeper than {MaxReferenceDepth} schemas.");
         }
 
-        return [.. (references ?? []).Select(reference =>
+        var resolved = new List<ReferencedSchema>();
+        foreach (var reference in references ?? [])
         {
-            var found = Find(state, subject, reference ?? throw RegistryErrors.Malformed("a reference is null"));
-            if (!known.TryGetValue(found.Key, out var own))
+            if (reference is null)
             {
-                // Resolve each schema once, because the number of paths to it may double with each level.
-                known[found.Key] = own = Resolve(state, found.Subject, found.References, known, depth + 1);
+                throw RegistryErrors.Malformed("a reference is null");
             }
 
-            return new ReferencedSchema(reference.Name, found.Schema, own);
-        })];
+            var target = Find(state, subject, reference);
+            if (!cache.TryGetValue(target.Key, out var targetReferences))
+            {
+                // Resolve each schema once, because the number of paths to it may double with each level.
+                targetReferences = Resolve(state, target.Subject, target.References, cache, depth + 1);
+                cache[target.Key] = targetReferences;
+            }
+
+            resolved.Add(new ReferencedSchema(reference.Name, target.Schema, targetReferences));
+        }
+
+        return resolved;
     }
 
     /// <summary>Also finds soft-deleted versions, because schemas that reference them must stay readable.</summary>
     private static SchemaVersion Find(RegistryState state, string subject, SchemaReference reference)
     {
         var name = SubjectName.FromWithin(subject, reference.Subject);
-        var found = reference.Version == VersionNumber.Latest
-            ? state.LiveVersionsOf(name).LastOrDefault()
-            : state.VersionsOf(name).GetValueOrDefault(reference.Version);
+        var found = reference.Version switch
+        {
+            VersionNumber.Latest => state.LiveVersionsOf(name).LastOrDefault(),
+            _ => state.VersionsOf(name).GetValueOrDefault(reference.Version),
+        };
         return found ?? throw NotFound(reference);
     }
 

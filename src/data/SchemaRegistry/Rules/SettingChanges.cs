@@ -8,10 +8,15 @@ namespace Milena.SchemaRegistry.Rules;
 internal static class SettingChanges
 {
     /// <summary>The name of each setting in requests, and its name in responses and records.</summary>
-    private static readonly (string Asked, string Kept)[] Names =
+    private static readonly (string InRequest, string Stored)[] Names =
     [
-        ("alias", "alias"), ("normalize", "normalize"), ("validateFields", "validateFields"), ("validateRules", "validateRules"),
-        ("compatibility", "compatibilityLevel"), ("compatibilityGroup", "compatibilityGroup"), ("compatibilityPolicy", "compatibilityPolicy"),
+        ("alias", "alias"),
+        ("normalize", "normalize"),
+        ("validateFields", "validateFields"),
+        ("validateRules", "validateRules"),
+        ("compatibility", "compatibilityLevel"),
+        ("compatibilityGroup", "compatibilityGroup"),
+        ("compatibilityPolicy", "compatibilityPolicy"),
         ("defaultMetadata", "defaultMetadata"),
         ("overrideMetadata", "overrideMetadata"),
         ("defaultRuleSet", "defaultRuleSet"),
@@ -48,9 +53,17 @@ internal static class SettingChanges
     /// <summary>The settings under the names that requests use.</summary>
     public static JsonObject AsRequest(SubjectConfig config)
     {
-        var kept = JsonSerializer.SerializeToNode(config, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
-        return new JsonObject(
-            Names.Where(name => kept.ContainsKey(name.Kept)).Select(name => KeyValuePair.Create(name.Asked, kept[name.Kept]?.DeepClone())));
+        var stored = JsonSerializer.SerializeToNode(config, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
+        var request = new JsonObject();
+        foreach (var (requestName, storedName) in Names)
+        {
+            if (stored.TryGetPropertyValue(storedName, out var value))
+            {
+                request.Add(requestName, value?.DeepClone());
+            }
+        }
+
+        return request;
     }
 
     /// <returns>The configuration that was deleted.</returns>
@@ -64,8 +77,12 @@ internal static class SettingChanges
         }
 
         Levels.RequireWritable(state, subject);
-        return new WriteDecision<SubjectConfig>(
-            old ?? Levels.ConfigOf(state, null), old is null ? [] : [new(new RecordKey(RecordKey.Config, subject), null)]);
+        if (old is null)
+        {
+            return new WriteDecision<SubjectConfig>(Levels.ConfigOf(state, null), []);
+        }
+
+        return new WriteDecision<SubjectConfig>(old, [new(new RecordKey(RecordKey.Config, subject), null)]);
     }
 
     /// <param name="force">Allows the import mode although schemas exist, whose ids may conflict.</param>
@@ -83,11 +100,14 @@ internal static class SettingChanges
             throw RegistryErrors.InvalidMode("FORWARD is a mode of the whole registry. Set it without a subject.");
         }
 
-        var set = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
-        return new WriteDecision<bool>(
-            true, mode == Levels.Import && !force && Levels.ModeOf(state, subject) != Levels.Import
-                ? [.. EnsureCapacity(state, subject), set]
-                : [set]);
+        var modeRecord = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
+        var startsImport = mode == Levels.Import && Levels.ModeOf(state, subject) != Levels.Import;
+        if (startsImport && !force)
+        {
+            return new WriteDecision<bool>(true, [.. EnsureCapacity(state, subject), modeRecord]);
+        }
+
+        return new WriteDecision<bool>(true, [modeRecord]);
     }
 
     /// <param name="recursive">Whether to also delete the modes of all subjects in the context.</param>
@@ -102,16 +122,28 @@ internal static class SettingChanges
             throw RegistryErrors.SubjectNotFound(subject);
         }
 
-        var deleted = state.Modes.Keys.Where(
-            key => key == level || (recursive && SubjectName.WithoutContext(level).Length == 0 && SubjectName.IsWithin(key, level)));
-        return new WriteDecision<string?>(
-            old ?? (subject is null ? Levels.ReadWrite : null),
-            // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must still find it.
-            [
-                .. deleted.OrderBy(text => text == level)
-                    .ThenBy(text => text, StringComparer.Ordinal)
-                    .Select(text => new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, text.Length == 0 ? null : text), null))
-            ]);
+        if (subject is null)
+        {
+            old ??= Levels.ReadWrite;
+        }
+
+        var deletedLevels = new List<string>();
+        var isContext = SubjectName.WithoutContext(level).Length == 0;
+        if (recursive && isContext)
+        {
+            var innerLevels = state.Modes.Keys.Where(key => key != level && SubjectName.IsWithin(key, level));
+            deletedLevels.AddRange(innerLevels.Order(StringComparer.Ordinal));
+        }
+
+        // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must still find it.
+        if (state.Modes.ContainsKey(level))
+        {
+            deletedLevels.Add(level);
+        }
+
+        var tombstones = deletedLevels.ConvertAll(
+            deleted => new KeyValuePair<RecordKey, byte[]?>(RecordKey.ForLevel(RecordKey.Mode, deleted), null));
+        return new WriteDecision<string?>(old, tombstones);
     }
 
     private static SubjectConfig Read(SubjectConfig old, JsonElement request)
@@ -121,20 +153,23 @@ internal static class SettingChanges
             throw RegistryErrors.Malformed("settings are a JSON object");
         }
 
-        if (Array.Find(Unsupported, name => request.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null) is { } unsupported)
+        foreach (var name in Unsupported)
         {
-            throw RegistryErrors.Unsupported($"the setting '{unsupported}'");
+            if (request.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null)
+            {
+                throw RegistryErrors.Unsupported($"the setting '{name}'");
+            }
         }
 
         var settings = JsonSerializer.SerializeToNode(old, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
         try
         {
-            foreach (var (asked, kept) in Names)
+            foreach (var (requestName, storedName) in Names)
             {
                 // Also accept the name that responses and records use, because clients may send those back unchanged.
-                if (request.TryGetProperty(asked, out var value) || request.TryGetProperty(kept, out value))
+                if (request.TryGetProperty(requestName, out var value) || request.TryGetProperty(storedName, out value))
                 {
-                    settings[kept] = value.Deserialize(RegistryJson.Relaxed.JsonNode);
+                    settings[storedName] = value.Deserialize(RegistryJson.Relaxed.JsonNode);
                 }
             }
 

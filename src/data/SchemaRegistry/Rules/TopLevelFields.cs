@@ -40,22 +40,39 @@ internal static class TopLevelFields
     {
         if (schema.Format == SchemaFormat.Protobuf)
         {
-            return FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(schema.TextAs("serialized"))).MessageType.Take(1)
+            var descriptor = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(schema.TextAs("serialized")));
+            return descriptor.MessageType.Take(1)
                 .SelectMany(message => message.Field)
                 .Select(field => field.Name);
         }
 
-        using var text = JsonDocument.Parse(schema.CanonicalText, new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
-        return text.RootElement.ValueKind != JsonValueKind.Object ? [] : schema.Format == SchemaFormat.Avro
-            ? [
-                .. text.RootElement.TryGetProperty("fields", out var fields)
-                    ? fields.EnumerateArray().Select(field => field.GetProperty("name").GetString()!)
-                    : []
-            ]
-            : [
-                .. text.RootElement.TryGetProperty("properties", out var properties) && properties.ValueKind == JsonValueKind.Object
-                    ? properties.EnumerateObject().Select(field => field.Name)
-                    : []
-            ];
+        using var document = JsonDocument.Parse(schema.CanonicalText, new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
+        var root = document.RootElement;
+        if (root.ValueKind != JsonValueKind.Object)
+        {
+            return [];
+        }
+
+        return schema.Format == SchemaFormat.Avro ? GetAvroFieldNames(root) : GetJsonPropertyNames(root);
+    }
+
+    private static List<string> GetAvroFieldNames(JsonElement schema)
+    {
+        if (!schema.TryGetProperty("fields", out var fields))
+        {
+            return [];
+        }
+
+        return [.. fields.EnumerateArray().Select(field => field.GetProperty("name").GetString()!)];
+    }
+
+    private static List<string> GetJsonPropertyNames(JsonElement schema)
+    {
+        if (!schema.TryGetProperty("properties", out var properties) || properties.ValueKind != JsonValueKind.Object)
+        {
+            return [];
+        }
+
+        return [.. properties.EnumerateObject().Select(field => field.Name)];
     }
 }

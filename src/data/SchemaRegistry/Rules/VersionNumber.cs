@@ -8,24 +8,44 @@ internal static class VersionNumber
     public const int Latest = RegistryState.LatestVersion;
 
     /// <exception cref="Http.RejectedException">It is neither.</exception>
-    public static int Parse(string text) => text.Equals("latest", StringComparison.OrdinalIgnoreCase)
-        ? Latest
-        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is Latest or > 0 ? number
-        : throw RegistryErrors.InvalidVersion(text);
+    public static int Parse(string text)
+    {
+        if (text.Equals("latest", StringComparison.OrdinalIgnoreCase))
+        {
+            return Latest;
+        }
+
+        if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && number is Latest or > 0)
+        {
+            return number;
+        }
+
+        throw RegistryErrors.InvalidVersion(text);
+    }
 
     /// <exception cref="Http.RejectedException">There is no such subject or version.</exception>
     public static SchemaVersion Find(RegistryState state, string subject, int number, bool withDeleted)
     {
-        var found = number == Latest
-            ? state.LiveVersionsOf(subject).LastOrDefault() ?? (withDeleted ? state.VersionsOf(subject).Values.LastOrDefault() : null)
-            : state.VersionsOf(subject).GetValueOrDefault(number);
-        if (found is not null && (withDeleted || !found.Deleted))
+        var versions = state.VersionsOf(subject);
+        var found = number switch
+        {
+            // A live version is preferred, even to a newer deleted one.
+            Latest => state.LiveVersionsOf(subject).LastOrDefault() ?? versions.Values.LastOrDefault(),
+            _ => versions.GetValueOrDefault(number),
+        };
+        var isHidden = found is { Deleted: true } && !withDeleted;
+        if (found is not null && !isHidden)
         {
             return found;
         }
 
-        throw (withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)).Any()
-            ? RegistryErrors.VersionNotFound(number)
-            : RegistryErrors.SubjectNotFound(subject);
+        var visibleVersions = withDeleted ? versions.Values : state.LiveVersionsOf(subject);
+        if (!visibleVersions.Any())
+        {
+            throw RegistryErrors.SubjectNotFound(subject);
+        }
+
+        throw RegistryErrors.VersionNotFound(number);
     }
 }

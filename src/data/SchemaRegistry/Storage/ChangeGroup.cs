@@ -2,10 +2,11 @@ using System.Threading.Channels;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Changes that share one request for the topic's end, and one write. No I/O; for one thread at a time.</summary>
+/// <summary>A group commit: changes that share one lookup of the topic's end offset, and one write. No I/O; not thread-safe.</summary>
 /// <remarks>
-/// Each change is decided on the state that the changes before it will leave. So its response, even a rejection, holds only when all their records count.
-/// A change that is not served stays in the group, and is decided again.
+/// Each change is decided on the state that the changes before it will leave. So its response, even a rejection, is valid
+/// only if all their records take effect (see <see cref="TopicReplay"/>). Otherwise the change stays in the group, and is
+/// decided again.
 /// </remarks>
 internal sealed class ChangeGroup
 {
@@ -16,8 +17,8 @@ internal sealed class ChangeGroup
 
     private readonly List<PendingChange> _changes = [];
 
-    /// <summary>The changes that wait for the write, each with the number of records that must count before it is served.</summary>
-    private readonly List<(PendingChange Change, int Needs, bool Writes)> _decided = [];
+    /// <summary>The changes that wait for the write, each with the number of records that must take effect before its response.</summary>
+    private readonly List<(PendingChange Change, int RequiredRecords, bool Writes)> _decided = [];
 
     public bool IsEmpty => _changes.TrueForAll(change => change.Done.IsCompleted);
 
@@ -40,43 +41,49 @@ internal sealed class ChangeGroup
     /// <returns>The records to write.</returns>
     public List<KeyValuePair<RecordKey, byte[]?>> Decide(RegistryState state, int? maxBytes)
     {
-        var all = new List<KeyValuePair<RecordKey, byte[]?>>();
+        var groupRecords = new List<KeyValuePair<RecordKey, byte[]?>>();
         var applied = 0;
         var bytes = 0L;
-        foreach (var change in _changes.TakeWhile(change => all.Count == 0 || !change.NeedsWrittenState))
+        foreach (var change in _changes)
         {
-            for (; applied < all.Count; applied++)
+            if (change.NeedsWrittenState && groupRecords.Count > 0)
             {
-                state = state.After(all[applied].Key, all[applied].Value);
+                break;
+            }
+
+            for (; applied < groupRecords.Count; applied++)
+            {
+                state = state.After(groupRecords[applied].Key, groupRecords[applied].Value);
             }
 
             var records = change.Decide(state);
-            if (records.Count == 0 && all.Count == 0)
+            if (records.Count == 0 && groupRecords.Count == 0)
             {
                 change.Respond();
                 continue;
             }
 
-            bytes += records.Sum(record => RecordBytes + (record.Key.Subject?.Length ?? 0) + (record.Value?.LongLength ?? 0));
-            if (maxBytes is null || (all.Count > 0 && bytes > maxBytes))
+            bytes += records.Sum(EstimateRecordBytes);
+            var isGroupFull = groupRecords.Count > 0 && bytes > maxBytes;
+            if (maxBytes is null || isGroupFull)
             {
                 break;
             }
 
             if (records.Count == 0 || change.TrySend())
             {
-                all.AddRange(records);
-                _decided.Add((change, all.Count, records.Count > 0));
+                groupRecords.AddRange(records);
+                _decided.Add((change, groupRecords.Count, records.Count > 0));
             }
         }
 
-        return all;
+        return groupRecords;
     }
 
-    /// <param name="counted">How many of the records count, from the first on.</param>
-    public void Respond(int counted)
+    /// <param name="effectiveRecords">How many of the records have taken effect, from the first on.</param>
+    public void Respond(int effectiveRecords)
     {
-        foreach (var (change, _, _) in _decided.Where(entry => entry.Needs <= counted))
+        foreach (var (change, _, _) in _decided.Where(entry => entry.RequiredRecords <= effectiveRecords))
         {
             change.Respond();
         }
@@ -85,9 +92,14 @@ internal sealed class ChangeGroup
     /// <summary>Fails the changes whose records were sent, or all changes if the round ended before that.</summary>
     public void Fail(Exception error)
     {
-        foreach (var change in _decided.Count > 0 ? _decided.Where(entry => entry.Writes).Select(entry => entry.Change) : _changes)
+        var sentChanges = _decided.Where(entry => entry.Writes).Select(entry => entry.Change);
+        var failedChanges = _decided.Count > 0 ? sentChanges : _changes;
+        foreach (var change in failedChanges)
         {
             change.Fail(error);
         }
     }
+
+    private static long EstimateRecordBytes(KeyValuePair<RecordKey, byte[]?> record) =>
+        RecordBytes + (record.Key.Subject?.Length ?? 0) + (record.Value?.LongLength ?? 0);
 }

@@ -22,7 +22,8 @@ internal static class ClusterDiagnosis
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(ending.Token);
         string? failure = null;
-        for (var found = 0; found < Checks && !cancellation.IsCancellationRequested; found = failure is null ? 0 : found + 1)
+        var failedChecks = 0;
+        while (failedChecks < Checks && !cancellation.IsCancellationRequested)
         {
             await ((Task)working).WaitAsync(Maintain, options.Time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (working.IsCompleted)
@@ -31,6 +32,7 @@ internal static class ClusterDiagnosis
             }
 
             failure = await FindAsync(client, options.Topic, options.Time, ending.Token);
+            failedChecks = failure is null ? 0 : failedChecks + 1;
         }
 
         await ending.CancelAsync();
@@ -48,30 +50,36 @@ internal static class ClusterDiagnosis
     private static async Task<string?> FindAsync(MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
     {
         var hasLeader = true;
-        var responses = await Task.WhenAll(
-            RespondsAsync(ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation),
-            RespondsAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation),
-            RespondsAsync(
-                async ending =>
-                    hasLeader = (await client.Admin.DescribeTopicAsync(topic, cancellation: ending)).Partitions.All(partition =>
-                        partition.Leader is not null),
-                time,
-                cancellation));
-        return responses switch
+        var brokerResponds = RespondsAsync(
+            ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation);
+        var controllerResponds = RespondsAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
+        await Task.WhenAll(brokerResponds, controllerResponds, RespondsAsync(CheckLeadersAsync, time, cancellation));
+        if (!await brokerResponds)
         {
-            [false, ..] => "No broker of the cluster responds.",
-            [_, false, _] => "The cluster has no controller: more than half of its controllers must run.",
-            _ => hasLeader ? null : $"The topic {topic} has no leader: the brokers that hold it do not run.",
-        };
+            return "No broker of the cluster responds.";
+        }
+
+        if (!await controllerResponds)
+        {
+            return "The cluster has no controller: more than half of its controllers must run.";
+        }
+
+        return hasLeader ? null : $"The topic {topic} has no leader: the brokers that hold it do not run.";
+
+        async Task CheckLeadersAsync(CancellationToken ending)
+        {
+            var description = await client.Admin.DescribeTopicAsync(topic, cancellation: ending);
+            hasLeader = description.Partitions.All(partition => partition.Leader is not null);
+        }
     }
 
     /// <summary>Whether the cluster responds in time. An error counts as a response.</summary>
-    private static async Task<bool> RespondsAsync(Func<CancellationToken, Task> ask, TimeProvider time, CancellationToken cancellation)
+    private static async Task<bool> RespondsAsync(Func<CancellationToken, Task> request, TimeProvider time, CancellationToken cancellation)
     {
-        using var ending = new Deadline(RequestTimeout, time, cancellation);
+        using var deadline = new Deadline(RequestTimeout, time, cancellation);
         try
         {
-            await ask(ending.Token);
+            await request(deadline.Token);
             return true;
         }
         catch (ClientException)

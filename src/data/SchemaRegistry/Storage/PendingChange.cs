@@ -37,13 +37,28 @@ internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePa
     {
         lock (_lock)
         {
-            _isSent |= !Done.IsCompleted;
-            return !Done.IsCompleted;
+            if (Done.IsCompleted)
+            {
+                return false;
+            }
+
+            _isSent = true;
+            return true;
         }
     }
 
     /// <summary>Makes the last decision the response, which may be a rejection.</summary>
-    public void Respond() => _ = _error is null ? _done.TrySetResult() : _done.TrySetException(_error);
+    public void Respond()
+    {
+        if (_error is null)
+        {
+            _done.TrySetResult();
+        }
+        else
+        {
+            _done.TrySetException(_error);
+        }
+    }
 
     public void Fail(Exception error) => _done.TrySetException(error);
 

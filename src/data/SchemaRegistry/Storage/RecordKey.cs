@@ -30,11 +30,14 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
 
     public static RecordKey Of(SubjectVersion version) => new(Schema, version.Subject, version.Version);
 
+    /// <summary>The key of a level's settings or mode. The default context is empty in a state, and null in a key.</summary>
+    public static RecordKey ForLevel(string keyType, string level) => new(keyType, level.Length == 0 ? null : level);
+
     public byte[] ToBytes() => KeyType switch
     {
-        Schema => JsonSerializer.SerializeToUtf8Bytes(new SchemaKeyJson(KeyType, Subject!, Version!.Value, 1), RegistryJson.Relaxed.SchemaKeyJson),
-        Noop => JsonSerializer.SerializeToUtf8Bytes(new NoopKeyJson(KeyType, 0), RegistryJson.Relaxed.NoopKeyJson),
-        _ => JsonSerializer.SerializeToUtf8Bytes(new SubjectKeyJson(KeyType, Subject, 0), RegistryJson.Relaxed.SubjectKeyJson),
+        Schema => JsonSerializer.SerializeToUtf8Bytes(new SchemaKeyJson(KeyType, Subject!, Version!.Value, Magic: 1), RegistryJson.Relaxed.SchemaKeyJson),
+        Noop => JsonSerializer.SerializeToUtf8Bytes(new NoopKeyJson(KeyType, Magic: 0), RegistryJson.Relaxed.NoopKeyJson),
+        _ => JsonSerializer.SerializeToUtf8Bytes(new SubjectKeyJson(KeyType, Subject, Magic: 0), RegistryJson.Relaxed.SubjectKeyJson),
     };
 
     /// <returns>Null if the bytes are not a registry key.</returns>
@@ -42,9 +45,13 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
     {
         try
         {
-            return JsonSerializer.Deserialize(bytes, RegistryJson.Relaxed.AnyKeyJson) is { KeyType: { } type } key
-                ? new RecordKey(type, key.Subject, key.Version)
-                : null;
+            var key = JsonSerializer.Deserialize(bytes, RegistryJson.Relaxed.AnyKeyJson);
+            if (key?.KeyType is null)
+            {
+                return null;
+            }
+
+            return new RecordKey(key.KeyType, key.Subject, key.Version);
         }
         catch (JsonException)
         {

@@ -86,8 +86,12 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <returns>The id of the cluster that holds the topic.</returns>
-    public async Task<string> GetClusterIdAsync(CancellationToken cancellation) =>
-        (await (await GetClientAsync(cancellation)).Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
+    public async Task<string> GetClusterIdAsync(CancellationToken cancellation)
+    {
+        var client = await GetClientAsync(cancellation);
+        var cluster = await client.Admin.DescribeClusterAsync(cancellation: cancellation);
+        return cluster.Id ?? "";
+    }
 
     /// <summary>A state with all changes that any registry has acknowledged before this call.</summary>
     /// <param name="neverFromMemory">Whether to fail if the cluster does not respond, instead of returning the last known state.</param>
@@ -106,9 +110,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             return await _looks.JoinAsync().WaitAsync(cancellation);
         }
         catch (Exception e)
-            when (e is ClientException or TimeoutException or OperationCanceledException
-                && !cancellation.IsCancellationRequested
-                && !_stopping.IsCancellationRequested)
+            when (IsClusterFailure(e) && !cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
         {
             var reason = e is OperationCanceledException ? "The cluster does not respond." : e.Message;
             if (!_isSilent)
@@ -146,8 +148,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         T result = default!;
         var change = new PendingChange(state =>
         {
-            (result, var records) = decide(state);
-            return records;
+            var decision = decide(state);
+            result = decision.Result;
+            return decision.Records;
         })
         {
             NeedsWrittenState = needsWrittenState,
@@ -162,11 +165,19 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             when (e is OperationCanceledException or TimeoutException or ClientException { Code: ErrorCode.RequestTimedOut }
                 && !cancellation.IsCancellationRequested)
         {
-            var reason = e is OperationCanceledException
-                ? $"The cluster did not take the change within {_options.WriteTimeout.TotalSeconds} s."
-                : e.Message;
-            throw new TimeoutException(
-                $"{reason} {(change.Withdraw() ? "The change may still take place: look before you repeat it." : "Nothing was changed.")}", e);
+            var reason = e.Message;
+            if (e is OperationCanceledException)
+            {
+                reason = $"The cluster did not take the change within {_options.WriteTimeout.TotalSeconds} s.";
+            }
+
+            var wasSent = change.Withdraw();
+            if (wasSent)
+            {
+                throw new TimeoutException($"{reason} The change may still take place: look before you repeat it.", e);
+            }
+
+            throw new TimeoutException($"{reason} Nothing was changed.", e);
         }
         finally
         {
@@ -180,16 +191,27 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         await _running;
         _startup.Cancel();
         await _retired;
-        await (_source.Reader?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_source.Reader is { } reader)
+        {
+            await reader.DisposeAsync();
+        }
     }
+
+    private static bool IsClusterFailure(Exception error) =>
+        error is ClientException or TimeoutException or OperationCanceledException;
 
     private async Task<RegistryState?> ReadUnlessSilentAsync()
     {
+        if (_isSilent)
+        {
+            return null;
+        }
+
         try
         {
-            return _isSilent ? null : await ReadAsync(CancellationToken.None, neverFromMemory: true);
+            return await ReadAsync(CancellationToken.None, neverFromMemory: true);
         }
-        catch (Exception e) when (e is ClientException or TimeoutException or OperationCanceledException)
+        catch (Exception e) when (IsClusterFailure(e))
         {
             // The caller goes on with a read or a write, which reports the failure.
             return null;
@@ -205,8 +227,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <summary>Writes the changes in rounds. Those that arrive during a round share the next one.</summary>
     private async Task WriteChangesAsync()
     {
-        for (var races = 0; races > 0 || !_group.IsEmpty || await _changes.Reader.WaitToReadAsync(_stopping.Token);)
+        var lostRaces = 0;
+        while (true)
         {
+            var isIdle = lostRaces == 0 && _group.IsEmpty;
+            if (isIdle && !await _changes.Reader.WaitToReadAsync(_stopping.Token))
+            {
+                return;
+            }
+
             // Let the requests that wait for a thread join first.
             await Task.Yield();
             _stopping.Token.ThrowIfCancellationRequested();
@@ -214,12 +243,13 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             using var deadline = new Deadline(_options.WriteTimeout, _options.Time, _stopping.Token);
             try
             {
-                races = await ClusterDiagnosis.EndEarlyAsync(_client!, _options, WriteGroupAsync, deadline.Token) ? 0 : races + 1;
+                var hasWon = await ClusterDiagnosis.EndEarlyAsync(_client!, _options, WriteGroupAsync, deadline.Token);
+                lostRaces = hasWon ? 0 : lostRaces + 1;
             }
             catch (Exception e)
             {
                 _group.Fail(e);
-                races = 0;
+                lostRaces = 0;
                 if (e is not OperationCanceledException && RegistryErrors.Of(e) is null)
                 {
                     throw;
@@ -227,7 +257,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             }
 
             // Wait a random time after a lost race, or two registries that retry at once would collide again.
-            await Task.Delay(Random.Shared.Next(MaxWaitAfterRaceMs * races), _stopping.Token);
+            await Task.Delay(Random.Shared.Next(MaxWaitAfterRaceMs * lostRaces), _stopping.Token);
         }
     }
 
@@ -242,13 +272,18 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             var records = _group.Decide(state, reader?.MaxGroupBytes);
             if (reader is null)
             {
-                await (_group.IsEmpty ? Task.CompletedTask : SchemasTopic.CreateAsync(_client!, _options, cancellation));
+                if (!_group.IsEmpty)
+                {
+                    // The remaining changes have records, which the next round writes.
+                    await SchemasTopic.CreateAsync(_client!, _options, cancellation);
+                }
+
                 return true;
             }
 
-            var counted = await reader.AppendAsync(state, records, cancellation);
-            _group.Respond(counted);
-            return counted == records.Count;
+            var effectiveRecords = await reader.AppendAsync(state, records, cancellation);
+            _group.Respond(effectiveRecords);
+            return effectiveRecords == records.Count;
         }
         catch (ClientException e) when (e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge && _group.Writers == 1)
         {
@@ -260,8 +295,11 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    private async Task<int> FindMaxBytesAsync(CancellationToken cancellation) =>
-        Math.Min(await SchemasTopic.FindMaxBytesAsync(_client!, _options.Topic, cancellation) ?? int.MaxValue, _options.MaxRecordBytes);
+    private async Task<int> FindMaxBytesAsync(CancellationToken cancellation)
+    {
+        var topicLimit = await SchemasTopic.FindMaxBytesAsync(_client!, _options.Topic, cancellation);
+        return Math.Min(topicLimit ?? int.MaxValue, _options.MaxRecordBytes);
+    }
 
     private async Task<RegistryState> CatchUpAsync(CancellationToken cancellation)
     {
@@ -298,8 +336,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             }
 
             var missing = WriteBack.Of(lost, state);
-            if (await reader.AppendAsync(state, missing.Records, cancellation) == missing.Records.Count
-                && Interlocked.CompareExchange(ref _source, new Source(reader, null), source) == source)
+            var effectiveRecords = await reader.AppendAsync(state, missing.Records, cancellation);
+            if (effectiveRecords != missing.Records.Count)
+            {
+                // Another registry wrote first.
+                continue;
+            }
+
+            var previousSource = Interlocked.CompareExchange(ref _source, new Source(reader, Lost: null), source);
+            if (previousSource == source)
             {
                 WrittenBack(Logger, _options.Topic, missing.Records.Count, missing.Conflicts);
             }
@@ -309,45 +354,46 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <returns>The reader of the current topic. Null if there is no topic, and nothing to write back to one.</returns>
     private async Task<SchemasTopicFollower?> FindReaderAsync(CancellationToken cancellation)
     {
-        var topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
-        var present = _source.Reader;
-        if (Reads(present, topic))
+        var topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
+        var currentReader = _source.Reader;
+        if (Reads(currentReader, topicId))
         {
-            return present;
+            return currentReader;
         }
 
         await _moving.WaitAsync(cancellation);
         try
         {
-            topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
+            topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
             var reader = _source.Reader;
-            var known = _source.State;
-            if (topic is null && !known.IsEmpty)
+            var knownState = _source.State;
+            if (topicId is null && !knownState.IsEmpty)
             {
                 await SchemasTopic.CreateAsync(_client!, _options, cancellation);
-                topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation)
+                topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation)
                     ?? throw StateTopics.NotKnownEverywhere(_options.Topic);
             }
 
-            if (Reads(reader, topic))
+            if (Reads(reader, topicId))
             {
                 return reader;
             }
 
-            SchemasTopicFollower? next = null;
-            if (topic is { } id)
+            SchemasTopicFollower? newReader = null;
+            if (topicId is { } id)
             {
                 await SchemasTopic.RequireUsableAsync(_client!, _options.Topic, isReplaced: reader is not null, cancellation);
                 var maxBytes = await FindMaxBytesAsync(cancellation);
-                next = new SchemasTopicFollower(_client!, id, maxBytes, _options, Logger, Settle);
+                newReader = new SchemasTopicFollower(_client!, id, maxBytes, _options, Logger, Settle);
             }
 
-            _source = new Source(next, known.IsEmpty ? null : known);
+            var lostState = knownState.IsEmpty ? null : knownState;
+            _source = new Source(newReader, lostState);
             if (reader is not null)
             {
-                if (topic != reader.TopicId)
+                if (topicId != reader.TopicId)
                 {
-                    Replaced(Logger, _options.Topic, known.Subjects.Count);
+                    Replaced(Logger, _options.Topic, knownState.Subjects.Count);
                 }
 
                 _retired = Task.WhenAll(_retired, reader.DisposeAsync().AsTask());
@@ -361,20 +407,29 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    private static bool Reads(SchemasTopicFollower? reader, Guid? topic) => topic == reader?.TopicId && reader?.Ended.IsCompleted != true;
+    private static bool Reads(SchemasTopicFollower? reader, Guid? topicId) => topicId == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
     /// <summary>Opens the registry and then keeps checking its topic: periodically, and at once after a read got no response.</summary>
     private async Task WatchAsync()
     {
-        var retry = MinRetryBackoff;
+        var backoff = MinRetryBackoff;
         while (true)
         {
             _woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var isHealthy = await TryCatchUpAsync(_createsTopic, retry);
-            _createsTopic &= !isHealthy;
-            retry = isHealthy ? MinRetryBackoff : retry * 2 < MaxRetryBackoff ? retry * 2 : MaxRetryBackoff;
-            var pause = isHealthy ? Task.Delay(WatchInterval, _options.Time, _stopping.Token) : Task.Delay(retry, _stopping.Token);
-            await Task.WhenAny(pause, _woken.Task, isHealthy && _source.Reader is { } reader ? reader.Ended : pause);
+            var isHealthy = await TryCatchUpAsync(_createsTopic, backoff);
+            if (isHealthy)
+            {
+                _createsTopic = false;
+                backoff = MinRetryBackoff;
+                var nextCheck = Task.Delay(WatchInterval, _options.Time, _stopping.Token);
+                await Task.WhenAny(nextCheck, _woken.Task, _source.Reader?.Ended ?? nextCheck);
+            }
+            else
+            {
+                backoff = backoff * 2 < MaxRetryBackoff ? backoff * 2 : MaxRetryBackoff;
+                await Task.WhenAny(Task.Delay(backoff, _stopping.Token), _woken.Task);
+            }
+
             _stopping.Token.ThrowIfCancellationRequested();
         }
     }
@@ -382,7 +437,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private async Task<bool> TryCatchUpAsync(bool createTopic, TimeSpan pause)
     {
         // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones would succeed.
-        using var deadline = new Deadline(_isSilent ? ReadTimeout : _options.WriteTimeout, _options.Time, _stopping.Token);
+        var timeout = _isSilent ? ReadTimeout : _options.WriteTimeout;
+        using var deadline = new Deadline(timeout, _options.Time, _stopping.Token);
         try
         {
             var state = await ClusterDiagnosis.EndEarlyAsync(
@@ -412,14 +468,18 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
             return true;
         }
-        catch (Exception e) when (e is ClientException or TimeoutException or OperationCanceledException && !_stopping.IsCancellationRequested)
+        catch (Exception e) when (IsClusterFailure(e) && !_stopping.IsCancellationRequested)
         {
             if (!_startup.IsDone)
             {
                 // Report the reason to all requests, including those that are already waiting.
-                var reason = e is OperationCanceledException
-                    ? new TimeoutException($"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.", e)
-                    : e;
+                var reason = e;
+                if (e is OperationCanceledException)
+                {
+                    reason = new TimeoutException(
+                        $"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.", e);
+                }
+
                 NotOpen(Logger, _options.Topic, reason.Message, pause);
                 _startup.Fail(reason);
             }

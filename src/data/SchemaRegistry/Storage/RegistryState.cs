@@ -63,9 +63,16 @@ internal sealed record RegistryState
     /// references could form a cycle.
     /// </summary>
     /// <param name="subject">The subject of the referencing schema.</param>
-    public SchemaReference WithNumber(string subject, SchemaReference reference) => reference.Version == LatestVersion
-        ? reference with { Version = LiveVersionsOf(SubjectName.FromWithin(subject, reference.Subject)).LastOrDefault()?.Version ?? LatestVersion }
-        : reference;
+    public SchemaReference WithNumber(string subject, SchemaReference reference)
+    {
+        if (reference.Version != LatestVersion)
+        {
+            return reference;
+        }
+
+        var latest = LiveVersionsOf(SubjectName.FromWithin(subject, reference.Subject)).LastOrDefault();
+        return reference with { Version = latest?.Version ?? LatestVersion };
+    }
 
     /// <summary>The context and id of a schema. The default context is preferred.</summary>
     public ContextId? IdOf(Guid guid) => IdOf(guid, SubjectName.DefaultContext) ?? IdsOf(guid).Cast<ContextId?>().FirstOrDefault();
@@ -77,11 +84,11 @@ internal sealed record RegistryState
     public int NextId(string context) => HighestIds.GetValueOrDefault(context) + 1;
 
     /// <summary>A setting for a subject, from the nearest level that has a value.</summary>
-    public T? InScope<T>(string? subject, Func<string, T?> at)
+    public T? InScope<T>(string? subject, Func<string, T?> getSetting)
     {
         foreach (var level in SubjectName.LevelsOf(subject ?? ""))
         {
-            if (at(level) is { } found)
+            if (getSetting(level) is { } found)
             {
                 return found;
             }
@@ -91,15 +98,23 @@ internal sealed record RegistryState
     }
 
     /// <summary>The subject that requests for a name are about: the setting <c>alias</c> may name another one.</summary>
-    public string Resolve(string subject) =>
-        Configs.TryGetValue(subject, out var config) && config.Alias is { Length: > 0 } alias ? SubjectName.FromWithin(subject, alias) : subject;
+    public string Resolve(string subject)
+    {
+        if (Configs.TryGetValue(subject, out var config) && config.Alias is { Length: > 0 } alias)
+        {
+            return SubjectName.FromWithin(subject, alias);
+        }
+
+        return subject;
+    }
 
     /// <summary>The value that the topic should hold last under a key; null for a tombstone.</summary>
     public byte[]? ValueOf(RecordKey key) => key.KeyType switch
     {
-        RecordKey.Schema => VersionsOf(key.Subject!).GetValueOrDefault(key.Version!.Value) is { } version ? ToBytes(version) : null,
-        RecordKey.Config => Configs.GetValueOrDefault(key.Subject ?? "") is { } config ? ToBytes(config) : null,
-        RecordKey.Mode => Modes.GetValueOrDefault(key.Subject ?? "") is { } mode ? ToBytes(mode) : null,
+        RecordKey.Schema when VersionsOf(key.Subject!).TryGetValue(key.Version!.Value, out var version) =>
+            ToBytes(version),
+        RecordKey.Config when Configs.TryGetValue(key.Subject ?? "", out var config) => ToBytes(config),
+        RecordKey.Mode when Modes.TryGetValue(key.Subject ?? "", out var mode) => ToBytes(mode),
         RecordKey.Noop => ToBytes(new UsedIds(HighestIds)),
         RecordKey.Kek or RecordKey.Dek => Keys.ValueOf(key),
         _ => null,
@@ -118,10 +133,11 @@ internal sealed record RegistryState
     public RegistryState After(RecordKey key, byte[]? value) => key.KeyType switch
     {
         RecordKey.Schema when key is { Subject: { } subject, Version: { } version } =>
-            Without(new SubjectVersion(subject, version))
-                .With(value is null ? null : Read(value, RegistryJson.Relaxed.SchemaVersion) with { Subject = subject, Version = version }),
-        RecordKey.Config => this with { Configs = Set(Configs, key.Subject, value is null ? null : Read(value, RegistryJson.Relaxed.SubjectConfig)) },
-        RecordKey.Mode => this with { Modes = Set(Modes, key.Subject, value is null ? null : Read(value, RegistryJson.Relaxed.SubjectMode)) },
+            ApplySchemaRecord(new SubjectVersion(subject, version), value),
+        RecordKey.Config =>
+            this with { Configs = ApplySettingRecord(Configs, key, value, RegistryJson.Relaxed.SubjectConfig) },
+        RecordKey.Mode =>
+            this with { Modes = ApplySettingRecord(Modes, key, value, RegistryJson.Relaxed.SubjectMode) },
         RecordKey.DeleteSubject when value is not null => WithDeleted(Read(value, RegistryJson.Relaxed.DeletedSubject)),
         RecordKey.Noop when value is { Length: > 0 } => WithUsed(Read(value, RegistryJson.Relaxed.UsedIds)),
         RecordKey.Kek or RecordKey.Dek => this with { Keys = Keys.After(key, value) },
@@ -144,16 +160,28 @@ internal sealed record RegistryState
     private static T Read<T>(byte[] value, JsonTypeInfo<T> type)
         where T : class => JsonSerializer.Deserialize(value, type) ?? throw new JsonException("It is null.");
 
-    private static ImmutableDictionary<string, T> Set<T>(ImmutableDictionary<string, T> levels, string? subject, T? value)
-        where T : class => value is null ? levels.Remove(subject ?? "") : levels.SetItem(subject ?? "", value);
-
-    private RegistryState With(SchemaVersion? version)
+    private static ImmutableDictionary<string, T> ApplySettingRecord<T>(
+        ImmutableDictionary<string, T> levels, RecordKey key, byte[]? value, JsonTypeInfo<T> type)
+        where T : class
     {
-        if (version is null)
+        var level = key.Subject ?? "";
+        return value is null ? levels.Remove(level) : levels.SetItem(level, Read(value, type));
+    }
+
+    private RegistryState ApplySchemaRecord(SubjectVersion key, byte[]? value)
+    {
+        var state = Without(key);
+        if (value is null)
         {
-            return this;
+            return state;
         }
 
+        var version = Read(value, RegistryJson.Relaxed.SchemaVersion);
+        return state.AddVersion(version with { Subject = key.Subject, Version = key.Version });
+    }
+
+    private RegistryState AddVersion(SchemaVersion version)
+    {
         var context = SubjectName.ContextOf(version.Subject);
         var id = new ContextId(context, version.Id);
         if (ById.GetValueOrDefault(id) is [var first, ..] && first.Schema != version.Schema)
@@ -179,25 +207,39 @@ internal sealed record RegistryState
         }
 
         var versions = VersionsOf(key.Subject).Remove(key.Version);
+        var subjects = versions.IsEmpty ? Subjects.Remove(key.Subject) : Subjects.SetItem(key.Subject, versions);
+
         var id = new ContextId(SubjectName.ContextOf(key.Subject), version.Id);
-        var others = ById[id].RemoveAll(other => other.Key == key);
+        var versionsWithId = ById[id].RemoveAll(other => other.Key == key);
+        var byId = versionsWithId.IsEmpty ? ById.Remove(id) : ById.SetItem(id, versionsWithId);
+
         var fingerprint = SchemaFingerprint.Of(version);
-        return this with
-        {
-            Subjects = versions.IsEmpty ? Subjects.Remove(key.Subject) : Subjects.SetItem(key.Subject, versions),
-            ById = others.IsEmpty ? ById.Remove(id) : ById.SetItem(id, others),
-            Ids = others.Exists(other => SchemaFingerprint.Of(other) == fingerprint) ? Ids : Ids.Remove(fingerprint),
-        };
+        var isSchemaStillUsed = versionsWithId.Exists(other => SchemaFingerprint.Of(other) == fingerprint);
+        var ids = isSchemaStillUsed ? Ids : Ids.Remove(fingerprint);
+        return this with { Subjects = subjects, ById = byId, Ids = ids };
     }
 
-    private RegistryState WithDeleted(DeletedSubject deleted) => LiveVersionsOf(deleted.Subject).Where(version => version.Version <= deleted.Version)
-        .Aggregate(this, (state, version) => state.Without(version.Key).With(version with { Deleted = true }));
-
-    private RegistryState WithUsed(UsedIds used) => this with
+    private RegistryState WithDeleted(DeletedSubject deleted)
     {
-        HighestIds = HighestIds.SetItems(
-            used.HighestIds.Select(id => KeyValuePair.Create(id.Key, Math.Max(id.Value, HighestIds.GetValueOrDefault(id.Key))))),
-    };
+        var state = this;
+        foreach (var version in LiveVersionsOf(deleted.Subject).Where(version => version.Version <= deleted.Version))
+        {
+            state = state.Without(version.Key).AddVersion(version with { Deleted = true });
+        }
+
+        return state;
+    }
+
+    private RegistryState WithUsed(UsedIds used)
+    {
+        var highestIds = HighestIds;
+        foreach (var (context, id) in used.HighestIds)
+        {
+            highestIds = highestIds.SetItem(context, Math.Max(id, HighestIds.GetValueOrDefault(context)));
+        }
+
+        return this with { HighestIds = highestIds };
+    }
 }
 
 internal readonly record struct ContextId(string Context, int Id);

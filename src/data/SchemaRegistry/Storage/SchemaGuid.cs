@@ -8,9 +8,15 @@ namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>The GUID of a schema, which is the same in every registry: the MD5 hash of all that gives a schema an id of its own.</summary>
 /// <remarks>
-/// Hashed are, as UTF-8 and without separators: the text; of each reference its name, its subject, and its version as a big-endian i32; a byte 1 and
-/// the metadata; a byte 1 and the rules. The parts of metadata and rules follow in a fixed order, and names within them in that of their UTF-16
-/// units. Source: <c>Schema.updateHash</c> in Confluent's client.
+/// The input of the hash, with strings in UTF-8 and without separators:
+/// <code>
+/// schema            its text
+/// each reference    name, subject, version (big-endian i32)
+/// metadata, if any  byte 1, tags, properties, sensitive
+/// rules, if any     byte 1, migrationRules, domainRules, encodingRules, enableAt
+/// </code>
+/// Names within these parts are sorted by their UTF-16 code units.
+/// Source: <c>Schema.updateHash</c> in Confluent's client.
 /// </remarks>
 internal sealed class SchemaGuid : IDisposable
 {
@@ -20,52 +26,52 @@ internal sealed class SchemaGuid : IDisposable
 
     public static Guid Of(SchemaVersion version)
     {
-        using var guid = new SchemaGuid();
-        guid.Add(version.RegisteredText ?? version.Schema);
+        using var hasher = new SchemaGuid();
+        hasher.Add(version.RegisteredText ?? version.Schema);
         Span<byte> number = stackalloc byte[sizeof(int)];
         foreach (var reference in version.References ?? [])
         {
-            guid.Add(reference.Name);
-            guid.Add(reference.Subject);
+            hasher.Add(reference.Name);
+            hasher.Add(reference.Subject);
             BinaryPrimitives.WriteInt32BigEndian(number, reference.Version);
-            guid._hash.AppendData(number);
+            hasher._hash.AppendData(number);
         }
 
-        return guid.Of(version.Metadata, version.RuleSet, rulesFollow: false);
+        return hasher.FinishHash(version.Metadata, version.RuleSet, separateRules: false);
     }
 
     /// <summary>A hash of only the metadata and rules, to compare them regardless of the schema.</summary>
     public static Guid Of(JsonElement? metadata, JsonElement? rules)
     {
-        using var guid = new SchemaGuid();
-        return guid.Of(metadata, rules, rulesFollow: true);
+        using var hasher = new SchemaGuid();
+        return hasher.FinishHash(metadata, rules, separateRules: true);
     }
 
     public void Dispose() => _hash.Dispose();
 
-    /// <param name="rulesFollow">Whether to hash a byte 0 before the rules, which marks their start even if there is no metadata.</param>
-    private Guid Of(JsonElement? metadata, JsonElement? rules, bool rulesFollow)
+    /// <param name="separateRules">Whether to hash a byte 0 before the rules, which marks their start even if there is no metadata.</param>
+    private Guid FinishHash(JsonElement? metadata, JsonElement? rules, bool separateRules)
     {
-        if (metadata is { ValueKind: JsonValueKind.Object } notes)
+        if (metadata is { ValueKind: JsonValueKind.Object } metadataObject)
         {
             _hash.AppendData([1]);
-            AddMap(notes, "tags");
-            AddMap(notes, "properties");
-            AddSet(notes, "sensitive");
+            AddMap(metadataObject, "tags");
+            AddMap(metadataObject, "properties");
+            AddSet(metadataObject, "sensitive");
         }
 
-        if (rulesFollow)
+        if (separateRules)
         {
             _hash.AppendData([0]);
         }
 
-        if (rules is { ValueKind: JsonValueKind.Object } all)
+        if (rules is { ValueKind: JsonValueKind.Object } ruleSet)
         {
             _hash.AppendData([1]);
-            AddRules(all, "migrationRules");
-            AddRules(all, "domainRules");
-            AddRules(all, "encodingRules");
-            AddText(all, "enableAt");
+            AddRules(ruleSet, "migrationRules");
+            AddRules(ruleSet, "domainRules");
+            AddRules(ruleSet, "encodingRules");
+            AddText(ruleSet, "enableAt");
         }
 
         return new Guid(_hash.GetHashAndReset(), bigEndian: true);
@@ -84,8 +90,8 @@ internal sealed class SchemaGuid : IDisposable
         {
             AddText(rule, "name");
             AddText(rule, "doc");
-            AddText(rule, "kind", absent: "TRANSFORM");
-            AddText(rule, "mode", absent: "WRITEREAD");
+            AddText(rule, "kind", defaultValue: "TRANSFORM");
+            AddText(rule, "mode", defaultValue: "WRITEREAD");
             AddText(rule, "type");
             AddSet(rule, "tags");
             AddMap(rule, "params");
@@ -99,8 +105,11 @@ internal sealed class SchemaGuid : IDisposable
         }
     }
 
-    private void AddText(JsonElement parent, string name, string absent = "") =>
-        Add(parent.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null ? value.ToString() : absent);
+    private void AddText(JsonElement parent, string name, string defaultValue = "")
+    {
+        var hasValue = parent.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null;
+        Add(hasValue ? value.ToString() : defaultValue);
+    }
 
     private void AddSet(JsonElement parent, string name)
     {

@@ -14,12 +14,12 @@ internal static class SchemasTopic
     /// <exception cref="ClientException">No registry can use the topic as it is.</exception>
     public static async Task RequireUsableAsync(MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
     {
-        var found = await StateTopics.OnceKnownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
-        if (found.Partitions.Count != 1)
+        var description = await StateTopics.OnceKnownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
+        if (description.Partitions.Count != 1)
         {
             throw new ClientException(
                 ErrorCode.InvalidPartitions,
-                $"The topic {topic} has {found.Partitions.Count} partitions, and a registry needs the order of a single one.");
+                $"The topic {topic} has {description.Partitions.Count} partitions, and a registry needs the order of a single one.");
         }
 
         // Retention would delete schemas, and their ids would be reused.
@@ -32,10 +32,11 @@ internal static class SchemasTopic
         StateTopics.CreateAsync(client.Admin, options.Topic, partitions: 1, replicas: null, options.TopicSettings, cancellation);
 
     /// <summary>The largest record that the topic takes; null where the cluster does not say.</summary>
-    public static async Task<int?> FindMaxBytesAsync(MilenaClient client, string topic, CancellationToken cancellation) =>
-        (await StateTopics.OnceKnownAsync(() => client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation))
-            .GetValueOrDefault("max.message.bytes")?.Value is { } value
-            && int.TryParse(value, out var bytes)
-            ? bytes
-            : null;
+    public static async Task<int?> FindMaxBytesAsync(MilenaClient client, string topic, CancellationToken cancellation)
+    {
+        var configs = await StateTopics.OnceKnownAsync(
+            () => client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
+        var value = configs.GetValueOrDefault("max.message.bytes")?.Value;
+        return int.TryParse(value, out var bytes) ? bytes : null;
+    }
 }

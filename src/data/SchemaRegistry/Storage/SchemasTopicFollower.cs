@@ -20,7 +20,7 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     /// <param name="topicId">Empty in clusters without topic ids.</param>
     /// <param name="maxBytes">The largest record that the topic takes.</param>
     /// <param name="unsettled">
-    /// Called when compaction would keep a record that does not count. The next <see cref="AppendAsync"/> corrects that.
+    /// Called when compaction would keep a record that lost a write race. The next <see cref="AppendAsync"/> corrects that.
     /// </param>
     public SchemasTopicFollower(MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action unsettled)
     {
@@ -31,14 +31,14 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         _replay = new TopicReplay(topicId);
         _producer = client.CreateProducer(
             new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
-        var following = new FollowOptions<byte[]>(options.Topic, Apply)
+        var followOptions = new FollowOptions<byte[]>(options.Topic, Apply)
         {
             Moved = positions => Publish(positions[_partition]),
             Failed = (error, _) => CannotRead(logger, error is ClientException ? null : error, _partition, error.Message),
             MaxBackoff = options.RetryBackoff,
             IsOrdered = true,
         };
-        _follower = new TopicFollower<byte[]>(client, following, topicId, partitions: 1);
+        _follower = new TopicFollower<byte[]>(client, followOptions, topicId, partitions: 1);
     }
 
     public Guid TopicId => _follower.TopicId;
@@ -59,32 +59,37 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     /// <exception cref="ClientException">The topic does not respond, or there is another one of its name.</exception>
     public async Task<RegistryState> CatchUpAsync(CancellationToken cancellation)
     {
-        await _follower.WaitAsync(await _follower.EndsAsync(pastOpenTransactions: true, cancellation), cancellation);
+        var endOffsets = await _follower.EndsAsync(pastOpenTransactions: true, cancellation);
+        await _follower.WaitAsync(endOffsets, cancellation);
         return _state;
     }
 
     /// <summary>Writes records that were decided on a state, and reads them back. One call at a time.</summary>
     /// <returns>
-    /// How many of the records count, from the first on: none that follow another registry's write. Negative if that write came before the
-    /// corrections of unsettled keys.
+    /// How many of the records have taken effect, from the first on. Those that follow another registry's write have not.
+    /// Negative if that write came before the corrections of unsettled keys.
     /// </returns>
     /// <exception cref="ClientException">The cluster refuses the records, or there is another topic of this name.</exception>
     public async Task<int> AppendAsync(
         RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
     {
         // First rewrite the true values of unsettled keys, unless one of the new records has the same key.
-        var all = _replay.Unsettled.Except(records.Select(record => record.Key))
-            .Select(key => KeyValuePair.Create(key, state.ValueOf(key))).Concat(records).ToList();
-        if (all.Count == 0)
+        var corrections = _replay.Unsettled
+            .Except(records.Select(record => record.Key))
+            .Select(key => KeyValuePair.Create(key, state.ValueOf(key)));
+        var batch = corrections.Concat(records).ToList();
+        if (batch.Count == 0)
         {
             return 0;
         }
 
         var positions = await _follower.UnlessEndedAsync(
-            ending => Task.WhenAll(all.Select((record, index) => SendAsync(record.Key, record.Value, state.NextOffset + index, ending))),
+            ending => Task.WhenAll(batch.Select((record, index) => SendAsync(record.Key, record.Value, state.NextOffset + index, ending))),
             cancellation);
         await _follower.WaitAsync([new(_partition, positions[^1].Offset + 1)], cancellation);
-        return positions.TakeWhile((position, index) => position.Offset == state.NextOffset + index).Count() - (all.Count - records.Count);
+        var atExpectedOffsets = positions.TakeWhile((position, index) => position.Offset == state.NextOffset + index);
+        var correctionCount = batch.Count - records.Count;
+        return atExpectedOffsets.Count() - correctionCount;
     }
 
     public async ValueTask DisposeAsync()
@@ -101,7 +106,8 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 
     private void Apply(ConsumedRecord<byte[], byte[]> record)
     {
-        if (_replay.Apply(record) is { } problem)
+        var problem = _replay.Apply(record);
+        if (problem is not null)
         {
             LeftOut(_logger, _partition, record.Offset, problem);
         }
@@ -111,9 +117,9 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     {
         _replay.MoveTo(nextOffset);
         _state = _replay.State;
-        var before = _unsettledKeys;
+        var previousCount = _unsettledKeys;
         _unsettledKeys = _replay.Unsettled.Count;
-        if (_unsettledKeys > before)
+        if (_unsettledKeys > previousCount)
         {
             _unsettled();
         }

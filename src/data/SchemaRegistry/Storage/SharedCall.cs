@@ -11,15 +11,16 @@ internal sealed class SharedCall<T>(Func<Task<T>> call)
     {
         lock (_lock)
         {
-            _last = _next ??= CallAfterAsync(_last);
+            _next ??= CallAfterAsync(_last);
+            _last = _next;
             return _next;
         }
     }
 
-    private async Task<T> CallAfterAsync(Task last)
+    private async Task<T> CallAfterAsync(Task previousCall)
     {
-        // The callers of the last call get its error.
-        await last.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // An error of the previous call is reported to that call's own callers.
+        await previousCall.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Leave the lock of JoinAsync, and let the requests that wait for a thread join first.
         await Task.Yield();

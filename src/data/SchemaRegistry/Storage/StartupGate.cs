@@ -12,10 +12,14 @@ internal sealed class StartupGate
     public async ValueTask WaitAsync(RegistryOptions options, CancellationToken cancellation)
     {
         var result = _result.Task;
-        if (!result.IsCompleted && await Task.WhenAny(result, Task.Delay(options.WriteTimeout, options.Time, cancellation)) != result)
+        if (!result.IsCompleted)
         {
-            cancellation.ThrowIfCancellationRequested();
-            throw new TimeoutException("The schema registry has not read its topic yet.");
+            var timeout = Task.Delay(options.WriteTimeout, options.Time, cancellation);
+            if (await Task.WhenAny(result, timeout) != result)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                throw new TimeoutException("The schema registry has not read its topic yet.");
+            }
         }
 
         await result;
@@ -28,12 +32,13 @@ internal sealed class StartupGate
 
     public void Cancel() => _result.TrySetCanceled();
 
-    private void Set(Func<TaskCompletionSource, bool> set)
+    private void Set(Func<TaskCompletionSource, bool> tryComplete)
     {
-        if (!set(_result))
+        if (!tryComplete(_result))
         {
+            // The task holds an earlier result, so a new one replaces it.
             var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            set(next);
+            tryComplete(next);
             _result = next;
         }
 

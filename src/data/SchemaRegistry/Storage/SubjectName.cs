@@ -22,7 +22,8 @@ internal static class SubjectName
     public static IEnumerable<string> LevelsOf(string subject)
     {
         var (context, _) = Split(subject);
-        return new[] { subject, context == DefaultContext ? "" : $":{context}:", AllContexts }.Distinct();
+        var contextLevel = context == DefaultContext ? "" : $":{context}:";
+        return new[] { subject, contextLevel, AllContexts }.Distinct();
     }
 
     /// <summary>Whether a subject is the given level, or lies within it.</summary>
@@ -49,21 +50,34 @@ internal static class SubjectName
                 throw RegistryErrors.Malformed($"Context name '{context}' cannot contain a colon");
             }
 
-            subject = $":{(context.StartsWith('.') ? "" : ".")}{context}:{subject}";
+            var leadingDot = context.StartsWith('.') ? "" : ".";
+            subject = $":{leadingDot}{context}:{subject}";
         }
 
-        var (own, name) = Split(subject);
-        return own == DefaultContext ? name : subject;
+        var (subjectContext, name) = Split(subject);
+        return subjectContext == DefaultContext ? name : subject;
     }
 
-    public static bool IsValid(string subject) =>
-        Split(subject) is { Name: not ("" or "*") } one && $":{one.Context}:" != AllContexts && IsValidLevel(subject);
+    public static bool IsValid(string subject)
+    {
+        var (context, name) = Split(subject);
+        return name is not ("" or "*") && $":{context}:" != AllContexts && IsValidLevel(subject);
+    }
 
     /// <summary>Whether a subject or a context of this name may have settings.</summary>
     public static bool IsValidLevel(string level) => Split(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);
 
-    private static (string Context, string Name) Split(string subject) =>
-        subject.StartsWith(Prefix, StringComparison.Ordinal) && subject.IndexOf(':', 1) is var end and > 0
-            ? (subject[1..end], subject[(end + 1)..])
-            : (DefaultContext, subject);
+    private static (string Context, string Name) Split(string subject)
+    {
+        if (subject.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            var closingColon = subject.IndexOf(':', 1);
+            if (closingColon > 0)
+            {
+                return (subject[1..closingColon], subject[(closingColon + 1)..]);
+            }
+        }
+
+        return (DefaultContext, subject);
+    }
 }

@@ -15,11 +15,11 @@ namespace Milena.SchemaRegistry.Storage;
 /// offset   7           8           9
 /// writer   A           B           B
 /// expects  7           7           9
-///          counts      left out    counts
+///          applied     ignored     applied
 /// </code>
 /// The record's own offset shows this, so compaction does not change the outcome. But compaction keeps the last record of a key, which may be an
 /// ignored one. Such a key is <see cref="Unsettled"/> until a registry has written its true value again. The header also names the topic: in a copy,
-/// whose offsets differ, all records count, as do those that Confluent's registry writes.
+/// whose offsets differ, all records are applied, as are those that Confluent's registry writes.
 /// </remarks>
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)
@@ -31,7 +31,7 @@ internal sealed class TopicReplay(Guid topicId)
 
     public RegistryState State { get; private set; } = new();
 
-    /// <summary>The keys whose last record is one that does not count.</summary>
+    /// <summary>The keys whose last record was ignored, because it lost a write race.</summary>
     public ImmutableHashSet<RecordKey> Unsettled { get; private set; } = [];
 
     /// <summary>The bytes under which the topic has a key.</summary>
@@ -84,10 +84,13 @@ internal sealed class TopicReplay(Guid topicId)
     {
         foreach (var (name, value) in record.Headers)
         {
-            if (name == ExpectedOffset
-                && value is not null
-                && Encoding.ASCII.GetString(value).Split(':') is [var topic, var offset]
-                && topic == topicId.ToString("N"))
+            if (name != ExpectedOffset || value is null)
+            {
+                continue;
+            }
+
+            var parts = Encoding.ASCII.GetString(value).Split(':');
+            if (parts is [var topic, var offset] && topic == topicId.ToString("N"))
             {
                 return offset == record.Offset.ToString(CultureInfo.InvariantCulture);
             }

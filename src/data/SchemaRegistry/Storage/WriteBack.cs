@@ -12,14 +12,22 @@ internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>
     public static WriteBack Of(RegistryState earlier, RegistryState present)
     {
         var versions = earlier.Subjects.Values.SelectMany(subject => subject.Values).ToLookup(version => StateOf(version, present));
-        var keys = versions[Presence.Missing].Select(version => RecordKey.Of(version.Key))
-            .Concat(
-                earlier.Configs.Keys.Except(present.Configs.Keys).Select(level => new RecordKey(RecordKey.Config, level.Length == 0 ? null : level)))
-            .Concat(earlier.Modes.Keys.Except(present.Modes.Keys).Select(level => new RecordKey(RecordKey.Mode, level.Length == 0 ? null : level)))
-            .Concat(earlier.Keys.All.Except(present.Keys.All));
-        var ids = earlier.HighestIds.Any(id => id.Value > present.HighestIds.GetValueOrDefault(id.Key)) ? new[] { RecordKey.UsedIds } : [];
-        return new WriteBack(
-            [.. ids.Concat(keys).Select(key => KeyValuePair.Create(key, earlier.ValueOf(key)))], versions[Presence.Conflicting].Count());
+        var keys = new List<RecordKey>();
+        if (earlier.HighestIds.Any(id => id.Value > present.HighestIds.GetValueOrDefault(id.Key)))
+        {
+            keys.Add(RecordKey.UsedIds);
+        }
+
+        var missingConfigs = earlier.Configs.Keys.Except(present.Configs.Keys);
+        var missingModes = earlier.Modes.Keys.Except(present.Modes.Keys);
+        var missingEncryptionKeys = earlier.Keys.All.Except(present.Keys.All);
+        keys.AddRange(versions[Presence.Missing].Select(version => RecordKey.Of(version.Key)));
+        keys.AddRange(missingConfigs.Select(level => RecordKey.ForLevel(RecordKey.Config, level)));
+        keys.AddRange(missingModes.Select(level => RecordKey.ForLevel(RecordKey.Mode, level)));
+        keys.AddRange(missingEncryptionKeys);
+
+        var records = keys.ConvertAll(key => KeyValuePair.Create(key, earlier.ValueOf(key)));
+        return new WriteBack(records, versions[Presence.Conflicting].Count());
     }
 
     private static Presence StateOf(SchemaVersion version, RegistryState present)
@@ -27,7 +35,8 @@ internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>
         var hasId = present.ById.TryGetValue(new ContextId(SubjectName.ContextOf(version.Subject), version.Id), out var others);
         var isIdTaken = hasId && SchemaFingerprint.Of(others![0]) != SchemaFingerprint.Of(version);
         var existing = present.VersionsOf(version.Subject).GetValueOrDefault(version.Version);
-        if (isIdTaken || (existing is not null && existing.Id != version.Id))
+        var isNumberTaken = existing is not null && existing.Id != version.Id;
+        if (isIdTaken || isNumberTaken)
         {
             return Presence.Conflicting;
         }
