@@ -28,6 +28,6 @@ internal sealed class BuildLog(TextWriter output)
 
     public void Message(string text) => output.WriteLine(text);
 
-    private void Write(string severity, Finding finding, string place, string text) =>
-        output.WriteLine($"{place}: {severity} MILENA{(int)finding:D3}: {text.ReplaceLineEndings(" ")}");
+    private void Write(string severity, Finding finding, string location, string text) =>
+        output.WriteLine($"{location}: {severity} MILENA{(int)finding:D3}: {text.ReplaceLineEndings(" ")}");
 }

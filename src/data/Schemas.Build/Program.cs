@@ -12,9 +12,10 @@ if (args is not ([_, _, "check", _] or [_, _, "release"]))
 Console.OutputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
 var build = new SchemaBuild(Path.GetFullPath(args[0]), SchemaItem.ReadList(args[1]), Console.Out)
 {
-    RegistryUrls = Variable("MILENA_SCHEMA_REGISTRY"),
-    RegistryOptions = new SchemaRegistryOptions { BasicAuth = Variable("MILENA_REGISTRY_LOGIN"), BearerToken = Variable("MILENA_REGISTRY_TOKEN") },
+    RegistryUrls = ReadVariable("MILENA_SCHEMA_REGISTRY"),
+    RegistryOptions = new SchemaRegistryOptions { BasicAuth = ReadVariable("MILENA_REGISTRY_LOGIN"), BearerToken = ReadVariable("MILENA_REGISTRY_TOKEN") },
 };
-return await (args[2] == "check" ? build.CheckAsync(codeFile: args[3]) : build.ReleaseAsync()) ? 0 : 1;
+var hasSucceeded = args[2] == "check" ? await build.CheckAsync(codeFile: args[3]) : await build.ReleaseAsync();
+return hasSucceeded ? 0 : 1;
 
-static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+static string? ReadVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

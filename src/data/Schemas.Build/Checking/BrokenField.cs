@@ -8,49 +8,79 @@ namespace Milena.Schemas.Build.Checking;
 /// <param name="Place">The path in the new schema, as far as the new schema has the field.</param>
 internal sealed record BrokenField(string Name, string Place, Incompatibility Problem)
 {
-    public static IEnumerable<BrokenField> Find(ParsedSchema now, ParsedSchema old, ReadingCheck check)
+    public static IEnumerable<BrokenField> Find(ParsedSchema current, ParsedSchema old, ReadingCheck check)
     {
-        var (reader, writer) = check.ReaderIsOlder ? (old, now) : (now, old);
-        if (reader is AvroSchema avro && writer is AvroSchema other)
+        var (reader, writer) = check.ReaderIsOlder ? (old, current) : (current, old);
+        if (reader is AvroSchema avroReader && writer is AvroSchema avroWriter)
         {
-            return InAvro(new Side(avro.Type, ""), new Side(other.Type, ""), "", check, []);
+            return InAvro(new Side(avroReader.Type, ""), new Side(avroWriter.Type, ""), "", check, []);
         }
 
         return Incompatibility.Read(reader.FindProblemsReading(writer, check)).Select(problem =>
         {
             var path = problem.Path ?? "";
             var steps = SchemaLocator.StepsOf(path);
-            var names = now.Format == SchemaFormat.Protobuf
-                ? steps.Select(step => char.IsAsciiDigit(step[0]) ? ProtoName(now, path, step) ?? ProtoName(old, path, step) ?? step : step)
-                : steps.Where((_, i) => i > 0 && steps[i - 1] is "properties" or "required");
+            IEnumerable<string> names;
+            if (current.Format == SchemaFormat.Protobuf)
+            {
+                names = steps.Select(step => ResolveProtobufStep(current, old, path, step));
+            }
+            else
+            {
+                // In JSON Schema, a property's name follows one of these keywords.
+                names = steps.Where((_, i) => i > 0 && steps[i - 1] is "properties" or "required");
+            }
+
             return new BrokenField(string.Join('.', names), path, problem);
         });
     }
 
-    private static string? ProtoName(ParsedSchema schema, string path, string number) =>
-        SchemaLocator.FindLine(isProtobuf: true, schema.CanonicalText, path) is { } line
-        && Regex.Match(schema.CanonicalText.Split('\n')[line], $@"(\w+) = {number}\b") is { Success: true } field
-            ? field.Groups[1].Value
-            : null;
+    /// <summary>Replaces a field number by the field's name, if either schema has the field.</summary>
+    private static string ResolveProtobufStep(ParsedSchema current, ParsedSchema old, string path, string step)
+    {
+        if (!char.IsAsciiDigit(step[0]))
+        {
+            return step;
+        }
+
+        return ProtoName(current, path, step) ?? ProtoName(old, path, step) ?? step;
+    }
+
+    private static string? ProtoName(ParsedSchema schema, string path, string number)
+    {
+        if (SchemaLocator.FindLine(isProtobuf: true, schema.CanonicalText, path) is not { } line)
+        {
+            return null;
+        }
+
+        var declaration = Regex.Match(schema.CanonicalText.Split('\n')[line], $@"(\w+) = {number}\b");
+        return declaration.Success ? declaration.Groups[1].Value : null;
+    }
 
     /// <summary>Follows each problem's path through both schemas, and on into the branch of a union, where a registry's path ends.</summary>
-    /// <param name="entered">The pairs that were compared, so that recursive types end.</param>
-    private static IEnumerable<BrokenField> InAvro(Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> entered)
+    /// <param name="visited">The pairs that were compared, so that recursive types end.</param>
+    private static IEnumerable<BrokenField> InAvro(Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
     {
-        if (!entered.Add((reader.Type, writer.Type)))
+        if (!visited.Add((reader.Type, writer.Type)))
         {
             return [];
         }
 
         return Incompatibility.Read(new AvroResolution(check).FindProblems(reader.Type, writer.Type)).SelectMany(problem =>
         {
-            var (read, written, field) = Follow(reader, writer, name, SchemaLocator.StepsOf(problem.Path ?? ""));
-            var branch = problem.Type == "MISSING_UNION_BRANCH"
-                ? read.Type.Parts.ToList().FindIndex(part => AvroResolution.Matches(part, written.Type))
-                : -1;
-            return branch >= 0
-                ? InAvro(read.Part(branch), written, field, check, entered)
-                : [new BrokenField(field, (check.ReaderIsOlder ? written : read).Path, problem)];
+            var (readerSide, writerSide, fieldName) = Follow(reader, writer, name, SchemaLocator.StepsOf(problem.Path ?? ""));
+            if (problem.Type == "MISSING_UNION_BRANCH")
+            {
+                var branch = readerSide.Type.Parts.ToList()
+                    .FindIndex(part => AvroResolution.Matches(part, writerSide.Type));
+                if (branch >= 0)
+                {
+                    return InAvro(readerSide.Part(branch), writerSide, fieldName, check, visited);
+                }
+            }
+
+            var newerSide = check.ReaderIsOlder ? writerSide : readerSide;
+            return [new BrokenField(fieldName, newerSide.Path, problem)];
         });
     }
 
@@ -60,9 +90,10 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
         {
             case ["fields", var position, .. var rest]:
                 var field = reader.Type.Fields[int.Parse(position, CultureInfo.InvariantCulture)];
-                var source = field.Aliases.Prepend(field.Name).Select(writer.Type.FieldsByName.GetValueOrDefault)
+                var writerField = field.Aliases.Prepend(field.Name).Select(writer.Type.FieldsByName.GetValueOrDefault)
                     .FirstOrDefault(avroField => avroField != null);
-                return Follow(reader.Field(field), source is null ? writer : writer.Field(source), $"{name}.{field.Name}".TrimStart('.'), rest);
+                var writerSide = writerField is null ? writer : writer.Field(writerField);
+                return Follow(reader.Field(field), writerSide, $"{name}.{field.Name}".TrimStart('.'), rest);
             case ["type", .. var rest]:
                 return Follow(reader, writer, name, rest);
             case ["items" or "values", .. var rest]:
@@ -79,7 +110,15 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
     {
         public Side Field(AvroField field) => new(field.Type, $"{Path}/fields/{field.Position}/type");
 
-        public Side Part(int index) =>
-            new(Type.Parts[index], $"{Path}/{Type.Kind switch { AvroKind.Array => "items", AvroKind.Map => "values", _ => $"{index}" }}");
+        public Side Part(int index)
+        {
+            var step = Type.Kind switch
+            {
+                AvroKind.Array => "items",
+                AvroKind.Map => "values",
+                _ => $"{index}",
+            };
+            return new Side(Type.Parts[index], $"{Path}/{step}");
+        }
     }
 }

@@ -16,27 +16,46 @@ internal sealed record Level(string Name)
     public bool IsLenient { get; init; }
 
     /// <returns>Null if no level has the name.</returns>
-    public static Level? Parse(string? name) => name?.ToUpperInvariant() is { } upper && All.Contains(upper) ? new Level(upper) : null;
+    public static Level? Parse(string? name)
+    {
+        var upperCaseName = name?.ToUpperInvariant() ?? "";
+        return All.Contains(upperCaseName) ? new Level(upperCaseName) : null;
+    }
 
     /// <summary>Reports each problem once, for the newest version that has it.</summary>
     /// <param name="earlier">The newest first.</param>
     public void Compare(SchemaFile file, IEnumerable<EarlierVersion> earlier, BuildLog log)
     {
-        bool[] directions = Name.Split('_')[0] switch { "BACKWARD" => [false], "FORWARD" => [true], "FULL" => [false, true], _ => [] };
+        var direction = Name.Split('_')[0];
+        var isTransitive = Name.EndsWith("_TRANSITIVE", StringComparison.Ordinal);
+        var versionsToCheck = isTransitive ? earlier : earlier.Take(1);
         var reported = new HashSet<BrokenField>();
-        foreach (var version in earlier.Take(Name.EndsWith("_TRANSITIVE", StringComparison.Ordinal) ? int.MaxValue : 1))
+        foreach (var version in versionsToCheck)
         {
-            foreach (var readerIsOlder in directions)
+            if (direction is "BACKWARD" or "FULL")
             {
-                var what = readerIsOlder ? $"{version.Name} cannot read data of this schema" : $"this schema cannot read data of {version.Name}";
-                foreach (var field in BrokenField.Find(file.Schema, version.Schema, new ReadingCheck(readerIsOlder, IsLenient)).Where(reported.Add))
+                ReportBrokenFields(version, readerIsOlder: false, $"this schema cannot read data of {version.Name}");
+            }
+
+            if (direction is "FORWARD" or "FULL")
+            {
+                ReportBrokenFields(version, readerIsOlder: true, $"{version.Name} cannot read data of this schema");
+            }
+        }
+
+        void ReportBrokenFields(EarlierVersion version, bool readerIsOlder, string summary)
+        {
+            var check = new ReadingCheck(readerIsOlder, IsLenient);
+            foreach (var field in BrokenField.Find(file.Schema, version.Schema, check))
+            {
+                if (!reported.Add(field))
                 {
-                    log.Error(
-                        Finding.Incompatible, file.Path,
-                        $"{(field.Name.Length > 0 ? $"Field '{field.Name}'" : "The root")}: {what}, as {Name} demands. "
-                        + Fixes.Of(field.Problem, readerIsOlder),
-                        file.LineOf(field.Place));
+                    continue;
                 }
+
+                var location = field.Name.Length > 0 ? $"Field '{field.Name}'" : "The root";
+                var message = $"{location}: {summary}, as {Name} demands. " + Fixes.Of(field.Problem, readerIsOlder);
+                log.Error(Finding.Incompatible, file.Path, message, file.LineOf(field.Place));
             }
         }
     }

@@ -34,7 +34,8 @@ internal static class RegistryCheck
     private static async Task CompareAsync(SchemaRegistryClient registry, SchemaFile file, string subject, BuildLog log)
     {
         var versions = new List<EarlierVersion>();
-        for (var number = (await registry.GetVersionAsync(subject)).Version ?? 0; number > 0; number--)
+        var latest = await registry.GetVersionAsync(subject);
+        for (var number = latest.Version ?? 0; number > 0; number--)
         {
             if (await FindAsync(registry, subject, number) is not { } schema)
             {
@@ -54,7 +55,9 @@ internal static class RegistryCheck
         var config = await registry.GetConfigAsync(subject);
         var level = Level.Parse(config.CompatibilityLevel)
             ?? throw new RegistryException(0, $"The registry has the unknown level '{config.CompatibilityLevel}' for '{subject}'.");
-        (level with { IsLenient = "LENIENT".Equals(config.CompatibilityPolicy, StringComparison.OrdinalIgnoreCase) }).Compare(file, versions, log);
+        var isLenient = "LENIENT".Equals(config.CompatibilityPolicy, StringComparison.OrdinalIgnoreCase);
+        level = level with { IsLenient = isLenient };
+        level.Compare(file, versions, log);
     }
 
     /// <returns>Null for a version that was deleted.</returns>

@@ -16,7 +16,12 @@ internal sealed class Releases
     {
         _folder = Path.Combine(folderOfSchemas, "Released");
         _log = log;
-        foreach (var release in Directory.Exists(_folder) ? Directory.GetDirectories(_folder) : [])
+        if (!Directory.Exists(_folder))
+        {
+            return;
+        }
+
+        foreach (var release in Directory.GetDirectories(_folder))
         {
             if (!int.TryParse(Path.GetFileName(release), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
             {
@@ -57,13 +62,15 @@ internal sealed class Releases
     /// <summary>Copies the files into a new release, unless the newest release has exactly these.</summary>
     public void Add(IReadOnlyList<SchemaFile> files)
     {
-        if (files.Select(file => (file.Name, file.Text)).ToHashSet().SetEquals(Newest.Select(file => (file.Name, file.Text))))
+        var contents = files.Select(file => (file.Name, file.Text)).ToHashSet();
+        if (contents.SetEquals(Newest.Select(file => (file.Name, file.Text))))
         {
             _log.Message("The schemas have not changed since their last release.");
             return;
         }
 
-        var release = Path.Combine(_folder, $"{(IsEmpty ? 1 : _all[0].Number + 1)}");
+        var number = IsEmpty ? 1 : _all[0].Number + 1;
+        var release = Path.Combine(_folder, $"{number}");
         foreach (var file in files)
         {
             var copy = Path.Combine(release, file.Name);

@@ -27,9 +27,15 @@ internal static class AvroInCSharp
     public static string NameOf(AvroType named) => char.IsUpper(named.Name!.Name[0]) ? named.Name.Name : Pascal(named.Name.Name);
 
     /// <summary>The names of a record's properties or of an enum's values, in the schema's order.</summary>
-    public static IReadOnlyList<string> MembersOf(AvroType named) => named.Kind == AvroKind.Enum
-        ? Distinct(named.Symbols, [])
-        : Distinct(named.Fields.Select(field => field.Name), [NameOf(named), .. OfRecords]);
+    public static IReadOnlyList<string> MembersOf(AvroType named)
+    {
+        if (named.Kind == AvroKind.Enum)
+        {
+            return Distinct(named.Symbols, reserved: []);
+        }
+
+        return Distinct(named.Fields.Select(field => field.Name), reserved: [NameOf(named), .. OfRecords]);
+    }
 
     /// <exception cref="NotSupportedException">The serializers have no .NET type for it.</exception>
     public static string TypeOf(AvroField field) => TypeOf(field.Type, UsesLogicalTypes(field));
@@ -39,15 +45,19 @@ internal static class AvroInCSharp
 
     /// <summary>The only branch of a union that is not null; any other type itself.</summary>
     /// <exception cref="NotSupportedException">There are several such branches, or none.</exception>
-    public static AvroType WithoutNull(AvroType type) =>
-        (type.Kind == AvroKind.Union ? type.Parts : [type]).Where(branch => branch.Kind != AvroKind.Null).ToList() switch
+    public static AvroType WithoutNull(AvroType type)
+    {
+        var branches = type.Kind == AvroKind.Union ? type.Parts : [type];
+        var nonNullBranches = branches.Where(branch => branch.Kind != AvroKind.Null).ToList();
+        return nonNullBranches switch
         {
             [var only] => only,
             [] => throw new NotSupportedException("it is always null"),
             var several => throw new NotSupportedException($"it is a union of {string.Join(" and ", several.Select(branch => branch.BranchName))}"),
         };
+    }
 
-    /// <summary>False if the default is no value of the logical type, as "" is no UUID. The field then has the type beneath.</summary>
+    /// <summary>False if the default is invalid for the logical type, such as "" for a UUID. The field then has the underlying type.</summary>
     private static bool UsesLogicalTypes(AvroField field)
     {
         try
@@ -60,17 +70,32 @@ internal static class AvroInCSharp
         }
     }
 
-    private static string TypeOf(AvroType type, bool isLogical) => (isLogical ? LogicalTypeOf(type) : null) ?? type.Kind switch
+    private static string TypeOf(AvroType type, bool isLogical)
     {
-        AvroKind.Union or AvroKind.Null =>
-            TypeOf(WithoutNull(type), isLogical) + (type.Parts.Any(branch => branch.Kind == AvroKind.Null) ? "?" : ""),
-        AvroKind.Boolean => "bool",
-        AvroKind.Bytes or AvroKind.Fixed => "byte[]",
-        AvroKind.Record or AvroKind.Enum => $"global::{(NamespaceOf(type) is { } space ? $"{space}." : "")}{NameOf(type)}",
-        AvroKind.Array => $"{Generic}.IReadOnlyList<{TypeOf(type.Parts[0], isLogical)}>",
-        AvroKind.Map => $"{Generic}.IReadOnlyDictionary<string, {TypeOf(type.Parts[0], isLogical)}>",
-        _ => type.KindName,
-    };
+        if (isLogical && LogicalTypeOf(type) is { } logicalType)
+        {
+            return logicalType;
+        }
+
+        var isNullable = type.Parts.Any(branch => branch.Kind == AvroKind.Null);
+        return type.Kind switch
+        {
+            AvroKind.Union when isNullable => TypeOf(WithoutNull(type), isLogical) + "?",
+            AvroKind.Union or AvroKind.Null => TypeOf(WithoutNull(type), isLogical),
+            AvroKind.Boolean => "bool",
+            AvroKind.Bytes or AvroKind.Fixed => "byte[]",
+            AvroKind.Record or AvroKind.Enum => FormatQualifiedName(type),
+            AvroKind.Array => $"{Generic}.IReadOnlyList<{TypeOf(type.Parts[0], isLogical)}>",
+            AvroKind.Map => $"{Generic}.IReadOnlyDictionary<string, {TypeOf(type.Parts[0], isLogical)}>",
+            _ => type.KindName,
+        };
+    }
+
+    private static string FormatQualifiedName(AvroType type)
+    {
+        var prefix = NamespaceOf(type) is { } typeNamespace ? $"{typeNamespace}." : "";
+        return $"global::{prefix}{NameOf(type)}";
+    }
 
     /// <remarks>Nanoseconds and local timestamps stay numbers: a .NET time would lose digits of the first, and shift the second to UTC.</remarks>
     private static string? LogicalTypeOf(AvroType type) => (type.Kind, type.LogicalType) switch
@@ -95,29 +120,61 @@ internal static class AvroInCSharp
         AvroKind.Bytes or AvroKind.Fixed => $"[{string.Join(", ", BytesOf(value))}]",
         AvroKind.Enum => $"{TypeOf(type, isLogical)}.{MembersOf(type)[type.FindSymbol(value.Text)]}",
         AvroKind.Array => $"[{string.Join(", ", value.Items.Select(item => ValueOf(type.Parts[0], item, isLogical)))}]",
-        AvroKind.Map => Created(
-            $"{Generic}.Dictionary<string, {TypeOf(type.Parts[0], isLogical)}>",
-            value.Members.Select(member => $"[{Quoted(member.Key)}] = {ValueOf(type.Parts[0], member.Value, isLogical)}")),
-        AvroKind.Record => Created(
-            TypeOf(type, isLogical),
-            type.Fields.Zip(MembersOf(type)).Where(member => value[member.First.Name] is not null).Select(member =>
-                $"{member.Second} = {ValueOf(member.First.Type, value[member.First.Name]!, UsesLogicalTypes(member.First))}")),
+        AvroKind.Map => FormatMapValue(type.Parts[0], value, isLogical),
+        AvroKind.Record => FormatRecordValue(type, value, isLogical),
         _ => value.Text,
     };
 
-    /// <summary>Converts as the serializers do when they read.</summary>
-    private static string? LogicalValueOf(AvroType type, JsonData value) => LogicalTypeOf(type) switch
+    private static string FormatMapValue(AvroType valueType, JsonData map, bool isLogical)
     {
-        Decimal => string.Create(
-            CultureInfo.InvariantCulture, $"{CompiledAvroHelpers.DecimalOf(BytesOf(value), AvroLogical.DigitsOf(type)!.Value.Scale, true)}m"),
-        Guid when type.Kind == AvroKind.Fixed => $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(BytesOf(value))}\")",
-        Guid => $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(value.Text)}\")",
-        Date => $"{Date}.FromDayNumber({CompiledAvroHelpers.DateOf((int)NumberOf(value)).DayNumber})",
-        Time => $"new {Time}({CompiledAvroHelpers.TimeOfDayOf(NumberOf(value), AvroLogical.UnitOf(type, isTimeOfDay: true)!.Value).Ticks}L)",
-        Timestamp =>
-            $"new {Timestamp}({CompiledAvroHelpers.TimeOf(NumberOf(value), AvroLogical.UnitOf(type, isTimeOfDay: false)!.Value).Ticks}L, default)",
-        _ => null,
-    };
+        var entries = map.Members.Select(
+            member => $"[{Quoted(member.Key)}] = {ValueOf(valueType, member.Value, isLogical)}");
+        return Created($"{Generic}.Dictionary<string, {TypeOf(valueType, isLogical)}>", entries);
+    }
+
+    private static string FormatRecordValue(AvroType type, JsonData record, bool isLogical)
+    {
+        var typeName = TypeOf(type, isLogical);
+        var assignments = new List<string>();
+        foreach (var (field, propertyName) in type.Fields.Zip(MembersOf(type)))
+        {
+            if (record[field.Name] is { } value)
+            {
+                assignments.Add($"{propertyName} = {ValueOf(field.Type, value, UsesLogicalTypes(field))}");
+            }
+        }
+
+        return Created(typeName, assignments);
+    }
+
+    /// <summary>Converts as the serializers do when they read.</summary>
+    private static string? LogicalValueOf(AvroType type, JsonData value)
+    {
+        switch (LogicalTypeOf(type))
+        {
+            case Decimal:
+                var scale = AvroLogical.DigitsOf(type)!.Value.Scale;
+                var number = CompiledAvroHelpers.DecimalOf(BytesOf(value), scale, true);
+                return string.Create(CultureInfo.InvariantCulture, $"{number}m");
+            case Guid when type.Kind == AvroKind.Fixed:
+                return $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(BytesOf(value))}\")";
+            case Guid:
+                return $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(value.Text)}\")";
+            case Date:
+                var date = CompiledAvroHelpers.DateOf((int)NumberOf(value));
+                return $"{Date}.FromDayNumber({date.DayNumber})";
+            case Time:
+                var timeUnit = AvroLogical.UnitOf(type, isTimeOfDay: true)!.Value;
+                var time = CompiledAvroHelpers.TimeOfDayOf(NumberOf(value), timeUnit);
+                return $"new {Time}({time.Ticks}L)";
+            case Timestamp:
+                var timestampUnit = AvroLogical.UnitOf(type, isTimeOfDay: false)!.Value;
+                var timestamp = CompiledAvroHelpers.TimeOf(NumberOf(value), timestampUnit);
+                return $"new {Timestamp}({timestamp.Ticks}L, default)";
+            default:
+                return null;
+        }
+    }
 
     private static string Created(string type, IEnumerable<string> members) => $"new {type} {{ {string.Join(", ", members)} }}";
 

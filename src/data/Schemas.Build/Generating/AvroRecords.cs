@@ -25,14 +25,31 @@ internal sealed class AvroRecords(BuildLog log)
 
     private void DefineParts(AvroType type, SchemaFile file, string path)
     {
-        var parts = type.Fields.Select(field => (field.Type, $"{path}/fields/{field.Position}/type")).Concat(type.Parts.Select(
-            (part, i) => (part, $"{path}/{type.Kind switch { AvroKind.Array => "items", AvroKind.Map => "values", _ => $"{i}" }}")));
-        foreach (var (part, place) in parts)
+        foreach (var (child, childPath) in GetChildTypes(type, path))
         {
-            if (Define(part, file, place))
+            if (Define(child, file, childPath))
             {
-                DefineParts(part, file, place);
+                DefineParts(child, file, childPath);
             }
+        }
+    }
+
+    private static IEnumerable<(AvroType Type, string Path)> GetChildTypes(AvroType type, string path)
+    {
+        foreach (var field in type.Fields)
+        {
+            yield return (field.Type, $"{path}/fields/{field.Position}/type");
+        }
+
+        foreach (var (index, part) in type.Parts.Index())
+        {
+            var step = type.Kind switch
+            {
+                AvroKind.Array => "items",
+                AvroKind.Map => "values",
+                _ => $"{index}",
+            };
+            yield return (part, $"{path}/{step}");
         }
     }
 
@@ -49,10 +66,10 @@ internal sealed class AvroRecords(BuildLog log)
             return true;
         }
 
-        var space = AvroInCSharp.NamespaceOf(type);
+        var typeNamespace = AvroInCSharp.NamespaceOf(type);
         var name = AvroInCSharp.NameOf(type);
         var definition = AvroWriter.DefinitionOf(type);
-        if (_written.TryGetValue($"{space}.{name}", out var first))
+        if (_written.TryGetValue($"{typeNamespace}.{name}", out var first))
         {
             if (first.Definition != definition)
             {
@@ -65,20 +82,39 @@ internal sealed class AvroRecords(BuildLog log)
             return true;
         }
 
-        _written[$"{space}.{name}"] = (definition, file);
+        _written[$"{typeNamespace}.{name}"] = (definition, file);
+        var declaration = FormatDeclaration(type, name, file, path);
+        _lines.Add("");
+        if (typeNamespace is null)
+        {
+            _lines.AddRange(declaration);
+        }
+        else
+        {
+            _lines.Add($"namespace {typeNamespace}");
+            _lines.AddRange(Block(declaration));
+        }
+
+        return true;
+    }
+
+    private string[] FormatDeclaration(AvroType type, string name, SchemaFile file, string path)
+    {
         var members = AvroInCSharp.MembersOf(type);
-        string[] declaration =
+        string[] header =
         [
             Summary(type.Doc ?? $"The Avro {type.KindName} {type.Name!.Full}."),
             $"[{Serdes}.AvroName({Quoted(type.Name!.Full)})]",
             $"[{Serdes}.AvroSchema({Quoted(AvroWriter.Write(type, []))})]",
-            type.Kind == AvroKind.Enum ? $"public enum {name}" : $"public sealed partial record {name}",
-            .. Block(type.Kind == AvroKind.Enum
-                ? type.Symbols.Zip(members, ValueOf).SelectMany(lines => lines)
-                : type.Fields.SelectMany(field => PropertyOf(field, members[field.Position], file, path))),
         ];
-        _lines.AddRange(space is null ? ["", .. declaration] : ["", $"namespace {space}", .. Block(declaration)]);
-        return true;
+        if (type.Kind == AvroKind.Enum)
+        {
+            var values = type.Symbols.Zip(members, ValueOf).SelectMany(lines => lines);
+            return [.. header, $"public enum {name}", .. Block(values)];
+        }
+
+        var properties = type.Fields.SelectMany(field => PropertyOf(field, members[field.Position], file, path));
+        return [.. header, $"public sealed partial record {name}", .. Block(properties)];
     }
 
     private static string[] ValueOf(string symbol, string name) =>
@@ -95,15 +131,22 @@ internal sealed class AvroRecords(BuildLog log)
                 lines.Add($"[{Serdes}.AvroAlias({string.Join(", ", field.Aliases.Select(Quoted))})]");
             }
 
-            // For a hand-written type that holds this one: its schema follows from the members.
-            if (AvroLogical.DigitsOf(AvroInCSharp.WithoutNull(field.Type)) is var (precision, scale))
+            // A hand-written type that contains this one derives its schema from the members, and needs these digits.
+            if (AvroLogical.DigitsOf(AvroInCSharp.WithoutNull(field.Type)) is { } digits)
             {
+                var (precision, scale) = digits;
                 lines.Add($"[{Serdes}.AvroDecimal({precision}, {scale})]");
             }
 
-            lines.Add(AvroInCSharp.DefaultOf(field) is { } value
-                ? $"public {type} {name} {{ get; init; }} = {value};"
-                : $"public required {type} {name} {{ get; init; }}");
+            if (AvroInCSharp.DefaultOf(field) is { } value)
+            {
+                lines.Add($"public {type} {name} {{ get; init; }} = {value};");
+            }
+            else
+            {
+                lines.Add($"public required {type} {name} {{ get; init; }}");
+            }
+
             return lines;
         }
         catch (NotSupportedException e)

@@ -8,22 +8,45 @@ internal static class CSharpText
     /// <summary><c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. No keyword begins with a capital.</summary>
     public static string Pascal(string name)
     {
-        var pascal = string.Concat(name.Split('_', StringSplitOptions.RemoveEmptyEntries)
-            .Select(word => char.ToUpperInvariant(word[0]) + (word.Any(char.IsLower) ? word[1..] : word[1..].ToLowerInvariant())));
-        return pascal.Length > 0 && char.IsLetter(pascal[0]) ? pascal : $"_{pascal}";
+        var words = name.Split('_', StringSplitOptions.RemoveEmptyEntries);
+        var pascal = string.Concat(words.Select(CapitalizeWord));
+        var startsWithLetter = pascal.Length > 0 && char.IsLetter(pascal[0]);
+        return startsWithLetter ? pascal : $"_{pascal}";
     }
 
     /// <summary>Converts each name to PascalCase, and appends underscores until it is unique.</summary>
     public static IReadOnlyList<string> Distinct(IEnumerable<string> names, IEnumerable<string> reserved)
     {
         var taken = reserved.ToHashSet();
-        return [.. names.Select(Pascal).Select(Free)];
+        var uniqueNames = new List<string>();
+        foreach (var name in names)
+        {
+            var candidate = Pascal(name);
+            while (!taken.Add(candidate))
+            {
+                candidate += "_";
+            }
 
-        string Free(string name) => taken.Add(name) ? name : Free($"{name}_");
+            uniqueNames.Add(candidate);
+        }
+
+        return uniqueNames;
     }
 
-    public static string Quoted(string text) =>
-        $"\"{string.Concat(text.Select(c => c is '"' or '\\' ? $"\\{c}" : c is < ' ' or > '~' ? $"\\u{(int)c:x4}" : $"{c}"))}\"";
+    public static string Quoted(string text) => $"\"{string.Concat(text.Select(EscapeCharacter))}\"";
 
     public static string Summary(string text) => $"/// <summary>{SecurityElement.Escape(text.ReplaceLineEndings(" "))}</summary>";
+
+    private static string CapitalizeWord(string word)
+    {
+        var rest = word.Any(char.IsLower) ? word[1..] : word[1..].ToLowerInvariant();
+        return char.ToUpperInvariant(word[0]) + rest;
+    }
+
+    private static string EscapeCharacter(char c) => c switch
+    {
+        '"' or '\\' => $"\\{c}",
+        < ' ' or > '~' => $"\\u{(int)c:x4}",
+        _ => $"{c}",
+    };
 }
