@@ -12,7 +12,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
     private readonly BuildLog _log = new(output);
     private readonly Dictionary<string, SchemaItem> _items = items.DistinctBy(item => item.Path).ToDictionary(item => item.Path);
 
-    /// <summary>Null if no registry is asked.</summary>
+    /// <summary>The registry to compare the schemas with; null for none.</summary>
     public string? RegistryUrls { get; init; }
 
     public SchemaRegistryOptions? RegistryOptions { get; init; }
@@ -37,15 +37,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         var releases = new Releases(folder, _log);
         await CompareAsync(files, releases);
         releases.WarnOfMissing(files);
-        if (releases.IsEmpty && !(RegistryUrls is not null && items.Any(item => item.Subject.Length > 0))
-            && items.FirstOrDefault(item => Level.Parse(item.Compatibility) is { IsNone: false }) is { } first)
-        {
-            _log.Warning(
-                Finding.NothingCompared, first.Path,
-                "There is no earlier version to compare the schemas with. Keep this one with 'dotnet build -t:ReleaseSchemas', "
-                + "or set MilenaSchemaRegistry and each file's Subject.");
-        }
-
+        WarnIfNothingWasCompared(releases);
         return !_log.HasErrors;
     }
 
@@ -64,6 +56,24 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         return !_log.HasErrors;
     }
 
+    private void WarnIfNothingWasCompared(Releases releases)
+    {
+        var usesRegistry = RegistryUrls is not null && items.Any(item => item.Subject.Length > 0);
+        if (!releases.IsEmpty || usesRegistry)
+        {
+            return;
+        }
+
+        var firstCheckedItem = items.FirstOrDefault(item => Level.Parse(item.Compatibility) is { IsNone: false });
+        if (firstCheckedItem is not null)
+        {
+            _log.Warning(
+                Finding.NothingCompared, firstCheckedItem.Path,
+                "There is no earlier version to compare the schemas with. Keep this one with 'dotnet build -t:ReleaseSchemas', "
+                + "or set MilenaSchemaRegistry and each file's Subject.");
+        }
+    }
+
     private IReadOnlyList<SchemaFile> Read()
     {
         foreach (var item in _items.Values)
@@ -80,21 +90,28 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
             }
         }
 
-        return _log.HasErrors ? [] : SchemaFile.ReadAll(folder, _items.Keys, isReleased: false, _log);
+        if (_log.HasErrors)
+        {
+            return [];
+        }
+
+        return SchemaFile.ReadAll(folder, _items.Keys, isReleased: false, _log);
     }
 
     private async Task CompareAsync(IReadOnlyList<SchemaFile> files, Releases releases)
     {
         foreach (var file in files)
         {
-            Level.Parse(_items[file.Path].Compatibility)!.Compare(file, releases.VersionsOf(file), _log);
+            var level = Level.Parse(_items[file.Path].Compatibility)!;
+            level.Compare(file, releases.VersionsOf(file), _log);
         }
 
         if (RegistryUrls is not null)
         {
-            await RegistryCheck.RunAsync(
-                RegistryUrls, RegistryOptions,
-                [.. files.Select(file => (File: file, _items[file.Path].Subject)).Where(entry => entry.Subject.Length > 0)], _log);
+            var filesWithSubject = files
+                .Select(file => (File: file, _items[file.Path].Subject))
+                .Where(entry => entry.Subject.Length > 0);
+            await RegistryCheck.RunAsync(RegistryUrls, RegistryOptions, [.. filesWithSubject], _log);
         }
     }
 }

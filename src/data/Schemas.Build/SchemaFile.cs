@@ -12,30 +12,34 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
     public static IReadOnlyList<SchemaFile> ReadAll(string folder, IEnumerable<string> paths, bool isReleased, BuildLog log)
     {
         var files = new List<SchemaFile>();
-        var left = paths.Order(StringComparer.Ordinal).ToList();
+        var pendingPaths = paths.Order(StringComparer.Ordinal).ToList();
         var errors = new Dictionary<string, string>();
-        // Avro names types and not files, so the order is found by trying. The first round reads the files that stand alone.
-        for (var before = -1; left.Count > 0 && files.Count > before;)
+
+        // Avro refers to types and not to files, so the dependency order is found by trial. The first round parses the
+        // files without references, and each further round those whose references are parsed by then.
+        var madeProgress = true;
+        while (pendingPaths.Count > 0 && madeProgress)
         {
-            var known = files.ToList();
-            before = known.Count;
-            foreach (var path in left.ToList())
+            var parsedFiles = files.ToList();
+            foreach (var path in pendingPaths.ToList())
             {
                 try
                 {
-                    files.Add(Read(path, NameOf(folder, path), known, isReleased));
-                    left.Remove(path);
+                    files.Add(Read(path, NameOf(folder, path), parsedFiles, isReleased));
+                    pendingPaths.Remove(path);
                 }
                 catch (Exception e) when (e is InvalidSchemaException or IOException or UnauthorizedAccessException)
                 {
                     errors[path] = e.Message;
                 }
             }
+
+            madeProgress = files.Count > parsedFiles.Count;
         }
 
-        foreach (var path in left)
+        foreach (var path in pendingPaths)
         {
-            log.Error(Finding.InvalidSchema, path, errors[path], LineOf(path, errors[path]));
+            log.Error(Finding.InvalidSchema, path, errors[path], FindErrorLineNumber(path, errors[path]));
         }
 
         return files;
@@ -56,28 +60,55 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
     /// <returns>Counted from 1.</returns>
     public int LineOf(string place) => (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
 
-    private static SchemaFile Read(string path, string name, List<SchemaFile> known, bool isReleased)
+    private static SchemaFile Read(string path, string name, List<SchemaFile> parsedFiles, bool isReleased)
     {
         var format = FormatOf(path) ?? throw new InvalidSchemaException("The name of a schema's file ends in .avsc, .proto or .json.");
         var text = TextOf(path);
-        // A JSON Schema refers to files from its own folder, and a .proto file from the root.
-        var references = known.Where(file => file.Schema.Format == format).Select(file => new ReferencedSchema(
-            format == SchemaFormat.Json ? NameOf(System.IO.Path.GetDirectoryName(path)!, file.Path) : file.Name, file.Text, [])).ToList();
+        var references = parsedFiles
+            .Where(file => file.Schema.Format == format)
+            .Select(file => new ReferencedSchema(file.GetReferenceName(path), file.Text, []))
+            .ToList();
         var schema = ParsedSchema.Parse(format, text, references, isReleased);
-        // Serializers register an Avro schema with all its types written out.
-        return new SchemaFile(
-            path, name, text, format == SchemaFormat.Avro ? ParsedSchema.Parse(format, schema.TextAs("resolved"), null, isReleased) : schema);
+        if (format == SchemaFormat.Avro)
+        {
+            // Serializers register an Avro schema with all its types written out.
+            schema = ParsedSchema.Parse(format, schema.TextAs("resolved"), null, isReleased);
+        }
+
+        return new SchemaFile(path, name, text, schema);
+    }
+
+    /// <summary>A JSON Schema refers to files relative to its own folder, and a .proto file to the root.</summary>
+    private string GetReferenceName(string referringPath)
+    {
+        if (Schema.Format == SchemaFormat.Json)
+        {
+            return NameOf(System.IO.Path.GetDirectoryName(referringPath)!, Path);
+        }
+
+        return Name;
     }
 
     // Line endings differ between checkouts of the same file, and mean nothing in any format.
     private static string TextOf(string path) => SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
 
-    private static int LineOf(string path, string error) => PlaceInError().Match(error) switch
+    private static int FindErrorLineNumber(string path, string error)
     {
-        { Success: false } => 1,
-        var place when place.Groups["line"].Success => int.Parse(place.Groups["line"].ValueSpan, CultureInfo.InvariantCulture),
-        var place => (SchemaLocator.FindLine(FormatOf(path) == SchemaFormat.Protobuf, TextOf(path), place.Groups["path"].Value) ?? 0) + 1,
-    };
+        var location = PlaceInError().Match(error);
+        if (!location.Success)
+        {
+            return 1;
+        }
+
+        if (location.Groups["line"].Success)
+        {
+            return int.Parse(location.Groups["line"].ValueSpan, CultureInfo.InvariantCulture);
+        }
+
+        var isProtobuf = FormatOf(path) == SchemaFormat.Protobuf;
+        var lineIndex = SchemaLocator.FindLine(isProtobuf, TextOf(path), location.Groups["path"].Value) ?? 0;
+        return lineIndex + 1;
+    }
 
     [GeneratedRegex(@"^(?:Line (?<line>[0-9]{1,9})|(?<path>#?/[^\s:]*))")]
     private static partial Regex PlaceInError();

@@ -6,10 +6,20 @@ namespace Milena.Schemas.Build;
 /// <param name="Compatibility">The level for the comparison with releases, as the project spells it.</param>
 internal sealed record SchemaItem(string Path, string Subject = "", string Compatibility = "BACKWARD", bool Generates = true)
 {
-    /// <summary>Reads the list that the targets write. Its other lines only make the list change when other inputs do.</summary>
-    public static IReadOnlyList<SchemaItem> ReadList(string file) =>
-    [
-        .. File.ReadLines(file).Select(line => line.Split('\t')).Where(cells => cells.Length == 4)
-            .Select(cells => new SchemaItem(cells[0], cells[1], cells[2], cells[3].Equals("true", StringComparison.OrdinalIgnoreCase))),
-    ];
+    /// <summary>Reads the list that the MSBuild targets write: one item per line, in tab-separated columns.</summary>
+    /// <remarks>Other lines are skipped. They exist only so that the file changes when other build inputs do.</remarks>
+    public static IReadOnlyList<SchemaItem> ReadList(string file)
+    {
+        var items = new List<SchemaItem>();
+        foreach (var line in File.ReadLines(file))
+        {
+            if (line.Split('\t') is [var path, var subject, var compatibility, var generatesText])
+            {
+                var generates = generatesText.Equals("true", StringComparison.OrdinalIgnoreCase);
+                items.Add(new SchemaItem(path, subject, compatibility, generates));
+            }
+        }
+
+        return items;
+    }
 }

@@ -23,8 +23,17 @@ internal sealed class ValueSchema(SchemaDefinition definition, string? name, par
     public IReadOnlyList<ValueSchema> Imports { get; init; } = [];
 
     /// <summary>Returns the schema that the application gave in place of the type's own, or this schema if it gave none.</summary>
-    public ValueSchema Replaced(SchemaDefinition? given) => given is null ? this
-        : new ValueSchema(given, given.References.Count == 0 ? ParsedSchema.Parse(given.Format, given.Text).Name : Name, MessageIndexes);
+    public ValueSchema Replaced(SchemaDefinition? given)
+    {
+        if (given is null)
+        {
+            return this;
+        }
+
+        // A schema with references cannot be parsed on its own, so it keeps the type's name.
+        var recordName = given.References.Count == 0 ? ParsedSchema.Parse(given.Format, given.Text).Name : Name;
+        return new ValueSchema(given, recordName, MessageIndexes);
+    }
 }
 
 /// <summary>Serializes a .NET type in one format. Thread-safe.</summary>

@@ -17,15 +17,26 @@ internal sealed record ReadingRules(ParsedSchema Writer, DataRules? Decryption, 
     /// <returns>Null if there is neither a migration nor a rule to run.</returns>
     public static ReadingRules? Of(IReadOnlyList<RegisteredSchema> versions)
     {
-        // Only the writer's version says which fields are encrypted, and with which key.
-        var (decryption, rules) = versions.Count == 1
-            ? (null, DataRules.Of(versions[0], RuleMode.Read))
-            : (DataRules.Select(versions[0], RuleMode.Read, rule => rule.Encrypts),
-                DataRules.Select(versions[^1], RuleMode.Read, rule => !rule.Encrypts));
+        DataRules? decryption = null;
+        DataRules? rules;
+        if (versions.Count == 1)
+        {
+            rules = DataRules.Of(versions[0], RuleMode.Read);
+        }
+        else
+        {
+            // Only the writer's version says which fields are encrypted, and with which key.
+            decryption = DataRules.Select(versions[0], RuleMode.Read, rule => rule.Encrypts);
+            rules = DataRules.Select(versions[^1], RuleMode.Read, rule => !rule.Encrypts);
+        }
+
         var migration = DataMigration.Of(versions);
-        return decryption is null && migration is null && rules is null
-            ? null
-            : new ReadingRules(versions[0].Schema, decryption, migration, rules, versions[^1].Schema.Name);
+        if (decryption is null && migration is null && rules is null)
+        {
+            return null;
+        }
+
+        return new ReadingRules(versions[0].Schema, decryption, migration, rules, versions[^1].Schema.Name);
     }
 }
 
@@ -39,8 +50,17 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     /// <param name="serialize">Gives the record's data. Only called if a key depends on it.</param>
     public ValueTask PrepareToWriteAsync(
         DataRules rules, Func<ReadOnlyMemory<byte>> serialize, IReadOnlyList<int> messageIndexes, RecordPart part, string subject,
-        CancellationToken cancellation) =>
-        keys?.PrepareAsync(subject, rules.Keys, found => rules.Run(serialize(), messageIndexes, PassedOf(part), found), cancellation) ?? default;
+        CancellationToken cancellation)
+    {
+        if (keys is null)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return keys.PrepareAsync(subject, rules.Keys, RunRules, cancellation);
+
+        void RunRules(IDataKeys dataKeys) => rules.Run(serialize(), messageIndexes, PassedOf(part), dataKeys);
+    }
 
     /// <summary>Fetches the keys that <see cref="RunOnRead"/> will need.</summary>
     public ValueTask PrepareToReadAsync(
@@ -53,13 +73,19 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         }
         catch (FormatException)
         {
-            // The schema has no such message. Reading reports that, as a record that can be passed over.
-            return default;
+            // The schema has no such message. Reading reports that, as a record that can be skipped.
+            return ValueTask.CompletedTask;
         }
 
-        return keys?.PrepareAsync(
-            subject, rules.Keys, found => (rules.Decryption ?? rules.Rules)!.Run(data, messageIndexes, PassedOf(part), found), cancellation)
-            ?? default;
+        if (keys is null)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return keys.PrepareAsync(subject, rules.Keys, RunDecryptingRules, cancellation);
+
+        void RunDecryptingRules(IDataKeys dataKeys) =>
+            (rules.Decryption ?? rules.Rules)!.Run(data, messageIndexes, PassedOf(part), dataKeys);
     }
 
     /// <returns>The data to write.</returns>
@@ -69,7 +95,8 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     {
         try
         {
-            return rules.Run(data, messageIndexes, PassedOf(part), rules.Keys.Count > 0 ? keys?.For(subject) : null);
+            var dataKeys = rules.Keys.Count > 0 ? keys?.For(subject) : null;
+            return rules.Run(data, messageIndexes, PassedOf(part), dataKeys);
         }
         catch (RuleException e) when (e.DeadLetterTopic is not null)
         {
@@ -87,16 +114,25 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         try
         {
             var data = (ReadOnlyMemory<byte>)bytes.AsMemory(start);
-            var passed = PassedOf(part);
-            var found = rules.Keys.Count > 0 ? keys?.For(SubjectOfKeys(rules, messageIndexes, part)) : null;
-            data = rules.Decryption?.Run(data, messageIndexes, passed, found) ?? data;
+            var skippedRule = PassedOf(part);
+            var dataKeys = rules.Keys.Count > 0 ? keys?.For(SubjectOfKeys(rules, messageIndexes, part)) : null;
+            if (rules.Decryption is { } decryption)
+            {
+                data = decryption.Run(data, messageIndexes, skippedRule, dataKeys);
+            }
+
             if (rules.Migration is { } migration)
             {
-                data = migration.Run(data, messageIndexes, passed);
+                data = migration.Run(data, messageIndexes, skippedRule);
                 messageIndexes = migration.IndexesAfter(messageIndexes);
             }
 
-            return rules.Rules?.Run(data, messageIndexes, passed, found) ?? data;
+            if (rules.Rules is { } readerRules)
+            {
+                data = readerRules.Run(data, messageIndexes, skippedRule, dataKeys);
+            }
+
+            return data;
         }
         catch (RuleException e) when (e.DeadLetterTopic is not null)
         {
@@ -110,8 +146,11 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
 
     /// <summary>The subject that the record was written for.</summary>
-    private string SubjectOfKeys(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part) =>
-        options.Subject(part.Topic, part.IsKey, rules.Writer is ProtobufSchema file ? file.ShapeOf(messageIndexes).Name : rules.Writer.Name);
+    private string SubjectOfKeys(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part)
+    {
+        var recordName = rules.Writer is ProtobufSchema file ? file.ShapeOf(messageIndexes).Name : rules.Writer.Name;
+        return options.Subject(part.Topic, part.IsKey, recordName);
+    }
 
     private void Send(RuleException error, byte[] content, in RecordPart part, string subject)
     {
@@ -133,8 +172,9 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
             Header("__rule.topic", part.Topic),
             Header("__rule.exception", error.Problem),
         ];
-        error.DeadLetter = client.Producer
-            .SendAsync(error.DeadLetterTopic!, part.IsKey ? content : null, part.IsKey ? null : content, headers).AsTask();
+        var key = part.IsKey ? content : null;
+        var value = part.IsKey ? null : content;
+        error.DeadLetter = client.Producer.SendAsync(error.DeadLetterTopic!, key, value, headers).AsTask();
     }
 
     private static KeyValuePair<string, byte[]?> Header(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));

@@ -30,11 +30,13 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 
     public override ValueSchema SchemaOf(T value)
     {
-        var own = value is GenericRecord record ? record.Schema : ((ISpecificRecord)value!).Schema;
-        return _schemas.TryGetValue(own, out var known) ? known : _schemas.GetValue(own, own => _byText.GetOrAdd(
-            own.ToString(),
-            static (text, made) => new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), made.Own.Fullname).Replaced(made.Given),
-            (Own: (global::Avro.RecordSchema)own, Given: schema)));
+        var librarySchema = value is GenericRecord record ? record.Schema : ((ISpecificRecord)value!).Schema;
+        if (_schemas.TryGetValue(librarySchema, out var cached))
+        {
+            return cached;
+        }
+
+        return _schemas.GetValue(librarySchema, GetOrCreateValueSchema);
     }
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema)
@@ -51,16 +53,36 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 
     public override DataReader<T> CreateReader(ParsedSchema? writer)
     {
-        var written = Parse(writer!);
+        var writerSchema = Parse(writer!);
         DatumReader<T> reader = IsGeneric
-            ? new GenericDatumReader<T>(written, written)
-            : new SpecificDatumReader<T>(written, SchemaOfType() ?? written);
+            ? new GenericDatumReader<T>(writerSchema, writerSchema)
+            : new SpecificDatumReader<T>(writerSchema, SchemaOfType() ?? writerSchema);
         return data => reader.Read(default!, new BinaryDecoder(new MemoryStream(data.ToArray(), writable: false)));
     }
 
+    private ValueSchema GetOrCreateValueSchema(global::Avro.Schema librarySchema)
+    {
+        var text = librarySchema.ToString();
+        var recordSchema = (global::Avro.RecordSchema)librarySchema;
+        if (_byText.TryGetValue(text, out var cached))
+        {
+            return cached;
+        }
+
+        var derived = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordSchema.Fullname);
+        return _byText.GetOrAdd(text, derived.Replaced(schema));
+    }
+
     /// <returns>Null for an interface or abstract class: each record is then read as the class that its schema names.</returns>
-    private static global::Avro.Schema? SchemaOfType() =>
-        typeof(T).IsInterface || typeof(T).IsAbstract ? null : ((ISpecificRecord)Activator.CreateInstance<T>()!).Schema;
+    private static global::Avro.Schema? SchemaOfType()
+    {
+        if (typeof(T).IsInterface || typeof(T).IsAbstract)
+        {
+            return null;
+        }
+
+        return ((ISpecificRecord)Activator.CreateInstance<T>()!).Schema;
+    }
 
     private static global::Avro.Schema Parse(ParsedSchema schema)
     {

@@ -19,16 +19,18 @@ internal sealed class AvroLosses<T>
     private readonly List<MemberInfo> _leftOut;
     private readonly ConcurrentDictionary<Type, MemberInfo?> _added = new();
 
-    public AvroLosses() => _leftOut = [.. StoredIn(typeof(T)).Where(info => !_record.Members.Any(member => member.Property.Name == info.Name))];
+    public AvroLosses()
+    {
+        var mappedNames = _record.Members.Select(member => member.Property.Name).ToHashSet();
+        _leftOut = [.. StoredIn(typeof(T)).Where(member => !mappedNames.Contains(member.Name))];
+    }
 
     /// <exception cref="NotSupportedException">A reader would not get all data of the value.</exception>
     public void Check(T value)
     {
-        if (!typeof(T).IsValueType && value!.GetType() is var type && type != typeof(T) && _added.GetOrAdd(type, FindAdded) is { } added)
+        if (!typeof(T).IsValueType)
         {
-            throw new NotSupportedException(
-                $"A {type.Name} is written as {typeof(T).Name}, which would lose its member {added.Name}. Use a serializer of {type.Name}, "
-                + "or mark the member with [IgnoreDataMember].");
+            CheckSubclassAddsNoData(value!.GetType());
         }
 
         if (_leftOut.Count > 0 && FindLost(value!) is { } lost)
@@ -39,73 +41,139 @@ internal sealed class AvroLosses<T>
         }
     }
 
+    private void CheckSubclassAddsNoData(Type type)
+    {
+        if (type == typeof(T))
+        {
+            return;
+        }
+
+        var added = _added.GetOrAdd(type, FindAdded);
+        if (added is not null)
+        {
+            throw new NotSupportedException(
+                $"A {type.Name} is written as {typeof(T).Name}, which would lose its member {added.Name}. Use a serializer of {type.Name}, "
+                + "or mark the member with [IgnoreDataMember].");
+        }
+    }
+
     /// <summary>The public members that hold data. Properties that are only computed do not.</summary>
     private static IEnumerable<MemberInfo> StoredIn(Type type) => type.GetProperties(Public)
-        .Where(property => property.GetMethod is { IsPublic: true } getter && property.GetIndexParameters().Length == 0
-            // Reflection shows a private setter only on the class that declares it.
-            && (getter.IsDefined(typeof(CompilerGeneratedAttribute))
-                || property.DeclaringType!.GetProperties(Public | BindingFlags.DeclaredOnly).Any(own => own.Name == property.Name && own.CanWrite)))
+        .Where(IsDataProperty)
         .Concat<MemberInfo>(type.GetFields(Public))
         .Where(member => !member.IsDefined(typeof(IgnoreDataMemberAttribute)));
 
-    private static MemberInfo? FindAdded(Type derived) => StoredIn(derived).FirstOrDefault(member =>
-        !(member is PropertyInfo property ? property.GetMethod!.GetBaseDefinition() : member).DeclaringType!.IsAssignableFrom(typeof(T)));
+    private static bool IsDataProperty(PropertyInfo property)
+    {
+        if (property.GetMethod is not { IsPublic: true } getter || property.GetIndexParameters().Length > 0)
+        {
+            return false;
+        }
 
-    private static object? ValueOf(MemberInfo member, object of) =>
-        member is PropertyInfo property ? property.GetValue(of) : ((FieldInfo)member).GetValue(of);
+        var isAutoProperty = getter.IsDefined(typeof(CompilerGeneratedAttribute));
+        if (isAutoProperty)
+        {
+            return true;
+        }
+
+        // Reflection shows a private setter only on the class that declares it.
+        var declaredProperties = property.DeclaringType!.GetProperties(Public | BindingFlags.DeclaredOnly);
+        return declaredProperties.Any(declared => declared.Name == property.Name && declared.CanWrite);
+    }
+
+    private static MemberInfo? FindAdded(Type derived) => StoredIn(derived).FirstOrDefault(IsDeclaredBySubclass);
+
+    private static bool IsDeclaredBySubclass(MemberInfo member)
+    {
+        var firstDeclaration = member is PropertyInfo property ? property.GetMethod!.GetBaseDefinition() : member;
+        return !firstDeclaration.DeclaringType!.IsAssignableFrom(typeof(T));
+    }
+
+    private static object? ValueOf(MemberInfo member, object instance) =>
+        member is PropertyInfo property ? property.GetValue(instance) : ((FieldInfo)member).GetValue(instance);
 
     /// <summary>Compares contents, because most classes are equal only to themselves.</summary>
-    /// <param name="begun">The objects that are being compared. One that is met again is part of a cycle.</param>
-    private static bool AreSame(object? left, object? right, HashSet<object> begun)
+    /// <param name="inProgress">The objects that are being compared. One that is met again is part of a cycle.</param>
+    private static bool AreSame(object? left, object? right, HashSet<object> inProgress)
     {
         if (Equals(left, right))
         {
             return true;
         }
 
-        if (left is null or string or Pointer || left.GetType().IsPrimitive || right is null
-            || (left.GetType() != right.GetType() && !(left is IEnumerable && right is IEnumerable)))
+        if (left is null or string or Pointer || left.GetType().IsPrimitive || right is null)
+        {
+            return false;
+        }
+
+        var areBothCollections = left is IEnumerable && right is IEnumerable;
+        if (left.GetType() != right.GetType() && !areBothCollections)
         {
             return false;
         }
 
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (!begun.Add(left))
+        if (!inProgress.Add(left))
         {
             return true;
         }
 
-        var parts = PartsOf(left).ToList();
-        var others = PartsOf(right).ToList();
-        var areSame = parts.Count == others.Count && parts.Zip(others).All(pair => AreSame(pair.First, pair.Second, begun));
-        begun.Remove(left);
+        var leftParts = PartsOf(left).ToList();
+        var rightParts = PartsOf(right).ToList();
+        var areSame = leftParts.Count == rightParts.Count && leftParts.Zip(rightParts).All(pair => AreSame(pair.First, pair.Second, inProgress));
+        inProgress.Remove(left);
         return areSame;
     }
 
     /// <summary>The items of a collection, or else all fields.</summary>
     private static IEnumerable<object?> PartsOf(object value)
     {
-        return value is IEnumerable items and not ValueType
-            ? items.Cast<object?>()
-            : FieldsOf(value.GetType()).Select(field => field.GetValue(value));
+        if (value is IEnumerable items and not ValueType)
+        {
+            return items.Cast<object?>();
+        }
 
-        static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
-            type is null ? [] : type.GetFields(Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly).Concat(FieldsOf(type.BaseType));
+        return GetFieldsIncludingInherited(value.GetType()).Select(field => field.GetValue(value));
+    }
+
+    private static IEnumerable<FieldInfo> GetFieldsIncludingInherited(Type? type)
+    {
+        if (type is null)
+        {
+            return [];
+        }
+
+        var declaredFields = type.GetFields(Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly);
+        return declaredFields.Concat(GetFieldsIncludingInherited(type.BaseType));
     }
 
     private MemberInfo? FindLost(object value)
     {
-        var copy = _record.Constructor is { } constructor
-            ? constructor.Invoke(
-                [.. constructor.GetParameters()
-                    .Select(parameter => _record.Members.First(member => member.Parameter == parameter).Property.GetValue(value))])
-            : Activator.CreateInstance(typeof(T))!;
+        var copy = ConstructCopy(value);
         foreach (var member in _record.Members.Where(member => member.Parameter is null))
         {
             member.Property.SetValue(copy, member.Property.GetValue(value));
         }
 
-        var begun = new HashSet<object>(ReferenceEqualityComparer.Instance) { value };
-        return _leftOut.Find(member => !AreSame(ValueOf(member, value), ValueOf(member, copy), begun));
+        var inProgress = new HashSet<object>(ReferenceEqualityComparer.Instance) { value };
+        return _leftOut.Find(member => !AreSame(ValueOf(member, value), ValueOf(member, copy), inProgress));
+    }
+
+    private object ConstructCopy(object value)
+    {
+        if (_record.Constructor is not { } constructor)
+        {
+            return Activator.CreateInstance(typeof(T))!;
+        }
+
+        var parameters = constructor.GetParameters();
+        var arguments = new object?[parameters.Length];
+        foreach (var parameter in parameters)
+        {
+            var property = _record.Members.First(member => member.Parameter == parameter).Property;
+            arguments[parameter.Position] = property.GetValue(value);
+        }
+
+        return constructor.Invoke(arguments);
     }
 }

@@ -38,27 +38,43 @@ internal sealed class AvroReaderCompiler
             case AvroKind.Record when type.Kind == ClrKind.Record:
                 return Declare(ReadRecord(writer, type.Type), type);
             case AvroKind.Array when type.Kind == ClrKind.List:
-                return ReadItems(
-                    type.Type.IsArray ? nameof(CompiledAvroHelpers.ReadArray)
-                        : type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared)) ? nameof(CompiledAvroHelpers.ReadList)
-                        : nameof(CompiledAvroHelpers.ReadSet),
-                    writer, type);
+                return ReadItems(GetCollectionReaderName(type), writer, type);
             case AvroKind.Map when type.Kind == ClrKind.Map:
                 return ReadItems(nameof(CompiledAvroHelpers.ReadMap), writer, type);
             case AvroKind.Enum when type.Kind == ClrKind.Enum || type.Type == typeof(string):
                 return Declare(ReadSymbol(writer, type.Type), type);
             default:
-                return Declare(
-                    type.Kind is ClrKind.Value or ClrKind.Enum ? Convert(writer, type) ?? throw Mismatch(writer, type) : throw Mismatch(writer, type),
-                    type);
+                if (type.Kind is not (ClrKind.Value or ClrKind.Enum))
+                {
+                    throw Mismatch(writer, type);
+                }
+
+                var value = Convert(writer, type) ?? throw Mismatch(writer, type);
+                return Declare(value, type);
         }
+    }
+
+    private static string GetCollectionReaderName(ClrType type)
+    {
+        if (type.Type.IsArray)
+        {
+            return nameof(CompiledAvroHelpers.ReadArray);
+        }
+
+        var acceptsList = type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared));
+        return acceptsList ? nameof(CompiledAvroHelpers.ReadList) : nameof(CompiledAvroHelpers.ReadSet);
     }
 
     private Expression ReadUnion(AvroType writer, ClrType type)
     {
         // A branch that does not fit the .NET type is an error only when the data uses that branch.
-        var branches = writer.Parts
-            .Select(branch => TryRead(branch, type, out var read) is { } problem ? Fail(type.Declared, problem) : read!).ToList();
+        var branches = new List<Expression>();
+        foreach (var branch in writer.Parts)
+        {
+            var problem = TryRead(branch, type, out var branchRead);
+            branches.Add(branchRead ?? Fail(type.Declared, problem!));
+        }
+
         return Expression.Switch(
             type.Declared,
             Call(nameof(AvroDecoder.ReadBranch), Expression.Constant(branches.Count)),
@@ -84,16 +100,17 @@ internal sealed class AvroReaderCompiler
 
     private MethodCallExpression ReadRecord(AvroType writer, Type type)
     {
-        if (_mismatches.TryGetValue((writer, type), out var known))
+        if (_mismatches.TryGetValue((writer, type), out var mismatch))
         {
-            throw new InvalidSchemaException(known);
+            throw new InvalidSchemaException(mismatch);
         }
 
         if (!_records.TryGetValue((writer, type), out var reader))
         {
             CompiledAvroHelpers.CheckDepth();
             // Register the reader before its members are compiled, because the type may be recursive.
-            _records[(writer, type)] = reader = Activator.CreateInstance(typeof(AvroRecordReader<>).MakeGenericType(type))!;
+            reader = Activator.CreateInstance(typeof(AvroRecordReader<>).MakeGenericType(type))!;
+            _records[(writer, type)] = reader;
             try
             {
                 SetBody(ReadFields(writer, ClrTypes.RecordOf(type)));
@@ -109,8 +126,11 @@ internal sealed class AvroReaderCompiler
 
         return Expression.Call(Expression.Constant(reader), nameof(AvroRecordReader<>.Read), null, _data);
 
-        void SetBody(Expression body) => reader.GetType().GetProperty(nameof(AvroRecordReader<>.Body))!.SetValue(
-            reader, Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _data).Compile());
+        void SetBody(Expression body)
+        {
+            var compiledBody = Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _data).Compile();
+            reader.GetType().GetProperty(nameof(AvroRecordReader<>.Body))!.SetValue(reader, compiledBody);
+        }
     }
 
     private BlockExpression ReadFields(AvroType writer, ClrRecord record)
@@ -126,11 +146,14 @@ internal sealed class AvroReaderCompiler
         {
             if (record.Find(field.Name, []) is { } member && !variables.ContainsKey(member))
             {
-                var variable = variables[member] = Expression.Variable(member.Type.Declared, member.Name);
-                steps.Add(Expression.Assign(variable, TryRead(field.Type, member.Type, out var read) is { } problem
-                    ? throw new InvalidSchemaException(
-                        $"The field '{field.Name}' of '{writer.BranchName}' does not fit {record.Type.Name}.{member.Property.Name}: {problem}")
-                    : read!));
+                variables[member] = Expression.Variable(member.Type.Declared, member.Name);
+                if (TryRead(field.Type, member.Type, out var read) is { } problem)
+                {
+                    throw new InvalidSchemaException(
+                        $"The field '{field.Name}' of '{writer.BranchName}' does not fit {record.Type.Name}.{member.Property.Name}: {problem}");
+                }
+
+                steps.Add(Expression.Assign(variables[member], read!));
             }
             else
             {
@@ -143,16 +166,29 @@ internal sealed class AvroReaderCompiler
         var declared = ClrTypes.DeclaredSchemaOf(record.Type)?.Type;
         foreach (var member in record.Members.Where(member => !variables.ContainsKey(member)))
         {
-            var variable = variables[member] = Expression.Variable(member.Type.Declared, member.Name);
-            steps.Add(Expression.Assign(variable, DefaultOf(record, member, declared?.FieldsByName.GetValueOrDefault(member.Name))));
+            variables[member] = Expression.Variable(member.Type.Declared, member.Name);
+            var defaultValue = DefaultOf(record, member, declared?.FieldsByName.GetValueOrDefault(member.Name));
+            steps.Add(Expression.Assign(variables[member], defaultValue));
         }
 
-        var arguments = record.Constructor?.GetParameters()
-            .Select(parameter => variables[record.Members.First(member => member.Parameter == parameter)]).ToList() ?? [];
-        var made = record.Constructor is null ? Expression.New(record.Type) : Expression.New(record.Constructor, arguments);
-        steps.Add(Expression.MemberInit(
-            made, record.Members.Where(member => member.Parameter is null).Select(member => Expression.Bind(member.Property, variables[member]))));
+        var propertyBindings = record.Members
+            .Where(member => member.Parameter is null)
+            .Select(member => Expression.Bind(member.Property, variables[member]));
+        steps.Add(Expression.MemberInit(CallConstructor(record, variables), propertyBindings));
         return Expression.Block(variables.Values, steps);
+    }
+
+    private static NewExpression CallConstructor(ClrRecord record, Dictionary<ClrMember, ParameterExpression> variables)
+    {
+        if (record.Constructor is null)
+        {
+            return Expression.New(record.Type);
+        }
+
+        var arguments = record.Constructor.GetParameters()
+            .Select(parameter => variables[record.Members.First(member => member.Parameter == parameter)])
+            .ToList();
+        return Expression.New(record.Constructor, arguments);
     }
 
     /// <param name="declared">The member's field in the schema that its type declares; null if there is none.</param>
@@ -174,7 +210,12 @@ internal sealed class AvroReaderCompiler
                 + "let it be nullable, or give it a [DefaultValue].");
         }
 
-        return member.Default is null ? Expression.Default(type) : Expression.Convert(Expression.Constant(member.Default), type);
+        if (member.Default is null)
+        {
+            return Expression.Default(type);
+        }
+
+        return Expression.Convert(Expression.Constant(member.Default), type);
     }
 
     private UnaryExpression ReadItems(string method, AvroType writer, ClrType type)
@@ -189,9 +230,10 @@ internal sealed class AvroReaderCompiler
     {
         var values = Array.CreateInstance(type, writer.Symbols.Count);
         var isKnown = new bool[writer.Symbols.Count];
-        var known = type == typeof(string) ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))] : AvroTypeSchema.SymbolsOf(type);
-        var byName = known.DistinctBy(symbol => symbol.Name).ToDictionary();
-        var fallback = ClrTypes.DeclaredSchemaOf(type)?.Type.DefaultSymbol is { } name ? byName.GetValueOrDefault(name) : null;
+        var readerSymbols = type == typeof(string) ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))] : AvroTypeSchema.SymbolsOf(type);
+        var byName = readerSymbols.DistinctBy(symbol => symbol.Name).ToDictionary();
+        var defaultSymbol = ClrTypes.DeclaredSchemaOf(type)?.Type.DefaultSymbol;
+        var fallback = defaultSymbol is null ? null : byName.GetValueOrDefault(defaultSymbol);
         foreach (var (index, symbol) in writer.Symbols.Index())
         {
             if ((byName.GetValueOrDefault(symbol) ?? fallback) is { } value)
@@ -210,51 +252,80 @@ internal sealed class AvroReaderCompiler
     private Expression? Convert(AvroType writer, ClrType type)
     {
         var value = ReadPrimitive(writer);
-        var to = type.Type;
-        if (value is null || value.Type == to)
+        var target = type.Type;
+        if (value is null || value.Type == target)
         {
             return value;
         }
 
-        if (to == typeof(decimal))
+        if (target == typeof(decimal))
         {
-            // The default scale says nothing about a member, and would turn 9.5 into 9.50000000000000.
-            return AvroLogical.DigitsOf(writer) is { } digits
-                ? Values(
-                    nameof(CompiledAvroHelpers.DecimalOf), value, Expression.Constant(digits.Scale),
-                    Expression.Constant(digits != ClrType.DefaultDigits))
-                : null;
+            return ConvertToDecimal(writer, value);
         }
 
-        if (to == typeof(Guid))
+        if (target == typeof(Guid))
         {
             return AvroLogical.IsGuid(writer) ? Values(nameof(CompiledAvroHelpers.GuidOf), value) : null;
         }
 
-        if (to == typeof(DateOnly))
+        if (target == typeof(DateOnly))
         {
             return AvroLogical.IsDate(writer) ? Values(nameof(CompiledAvroHelpers.DateOf), value) : null;
         }
 
-        var timeOf = to == typeof(DateTime) ? nameof(CompiledAvroHelpers.TimeOf)
-            : to == typeof(DateTimeOffset) ? nameof(CompiledAvroHelpers.OffsetTimeOf)
-            : to == typeof(TimeOnly) ? nameof(CompiledAvroHelpers.TimeOfDayOf) : to == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.SpanOf) : null;
-        if (timeOf is not null)
+        if (GetTimeConverterName(target) is { } converter)
         {
-            return AvroLogical.UnitOf(writer, isTimeOfDay: to == typeof(TimeOnly) || to == typeof(TimeSpan)) is { } unit
-                ? Values(timeOf, Expression.Convert(value, typeof(long)), Expression.Constant(unit)) : null;
+            var isTimeOfDay = target == typeof(TimeOnly) || target == typeof(TimeSpan);
+            if (AvroLogical.UnitOf(writer, isTimeOfDay) is not { } unit)
+            {
+                return null;
+            }
+
+            return Values(converter, Expression.Convert(value, typeof(long)), Expression.Constant(unit));
         }
 
+        var isNumeric = target.IsPrimitive && target != typeof(bool) && target != typeof(char);
         return writer.Kind switch
         {
-            AvroKind.Int or AvroKind.Long when to.IsEnum || (to.IsPrimitive && to != typeof(bool) && to != typeof(char)) =>
-                Expression.ConvertChecked(value, to),
-            AvroKind.Float when to == typeof(double) => Expression.Convert(value, to),
-            AvroKind.Bytes when to == typeof(string) => Values(nameof(CompiledAvroHelpers.TextOf), value),
-            AvroKind.String when to == typeof(byte[]) =>
+            AvroKind.Int or AvroKind.Long when target.IsEnum || isNumeric => Expression.ConvertChecked(value, target),
+            AvroKind.Float when target == typeof(double) => Expression.Convert(value, target),
+            AvroKind.Bytes when target == typeof(string) => Values(nameof(CompiledAvroHelpers.TextOf), value),
+            AvroKind.String when target == typeof(byte[]) =>
                 Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
             _ => null,
         };
+    }
+
+    private static MethodCallExpression? ConvertToDecimal(AvroType writer, Expression bytes)
+    {
+        if (AvroLogical.DigitsOf(writer) is not { } digits)
+        {
+            return null;
+        }
+
+        // The default scale says nothing about a member, and would turn 9.5 into 9.50000000000000.
+        var keepsZeros = Expression.Constant(digits != ClrType.DefaultDigits);
+        return Values(nameof(CompiledAvroHelpers.DecimalOf), bytes, Expression.Constant(digits.Scale), keepsZeros);
+    }
+
+    private static string? GetTimeConverterName(Type target)
+    {
+        if (target == typeof(DateTime))
+        {
+            return nameof(CompiledAvroHelpers.TimeOf);
+        }
+
+        if (target == typeof(DateTimeOffset))
+        {
+            return nameof(CompiledAvroHelpers.OffsetTimeOf);
+        }
+
+        if (target == typeof(TimeOnly))
+        {
+            return nameof(CompiledAvroHelpers.TimeOfDayOf);
+        }
+
+        return target == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.SpanOf) : null;
     }
 
     private MethodCallExpression? ReadPrimitive(AvroType writer) => writer.Kind switch
@@ -283,8 +354,14 @@ internal sealed class AvroReaderCompiler
     private static Expression Declare(Expression value, ClrType type) =>
         value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);
 
-    private static InvalidSchemaException Mismatch(AvroType writer, ClrType type) => new(writer.Kind == AvroKind.Null
-        ? $"The data has null, and {type} is not nullable."
-        : $"Data of the type '{writer.BranchName}'{(writer.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} "
-            + $"cannot be read as {type}.");
+    private static InvalidSchemaException Mismatch(AvroType writer, ClrType type)
+    {
+        if (writer.Kind == AvroKind.Null)
+        {
+            return new($"The data has null, and {type} is not nullable.");
+        }
+
+        var suffix = writer.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "";
+        return new($"Data of the type '{writer.BranchName}'{suffix} cannot be read as {type}.");
+    }
 }

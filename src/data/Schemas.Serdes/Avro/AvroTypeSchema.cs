@@ -58,43 +58,47 @@ internal sealed class AvroTypeSchema
 
     private static JsonObject Logical(string type, string logical) => new() { ["type"] = type, ["logicalType"] = logical };
 
-    private JsonNode WriteRecord(ClrRecord record) => Define(record.Name, record.Type, record.Aliases, name =>
+    private JsonNode WriteRecord(ClrRecord record) =>
+        Define(record.Name, record.Type, record.Aliases, name => WriteRecordDefinition(name, record));
+
+    private JsonObject WriteRecordDefinition(string name, ClrRecord record)
     {
         var fields = new JsonArray();
-        var json = new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = fields };
         foreach (var member in record.Members)
         {
-            var isUnionWithoutNull = member is { HasDefault: true, Default: not null, Type.IsNullable: true };
             // The default of a union must match its first branch.
-            var field = new JsonObject
-            {
-                ["name"] = member.Name,
-                ["type"] = isUnionWithoutNull ? new JsonArray(WriteValue(member.Type), "null") : Write(member.Type)
-            };
-            if (member.HasDefault)
-            {
-                field["default"] = DefaultOf(member);
-            }
-
-            if (member.Aliases.Count > 0)
-            {
-                field["aliases"] = new JsonArray([.. member.Aliases.Select(alias => JsonValue.Create(alias))]);
-            }
-
-            fields.Add(field);
+            var putsNullLast = member is { HasDefault: true, Default: not null, Type.IsNullable: true };
+            var fieldType = putsNullLast ? new JsonArray(WriteValue(member.Type), "null") : Write(member.Type);
+            fields.Add(WriteField(member, fieldType));
         }
 
-        return json;
-    });
+        return new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = fields };
+    }
+
+    private static JsonObject WriteField(ClrMember member, JsonNode fieldType)
+    {
+        var field = new JsonObject { ["name"] = member.Name, ["type"] = fieldType };
+        if (member.HasDefault)
+        {
+            field["default"] = DefaultOf(member);
+        }
+
+        if (member.Aliases.Count > 0)
+        {
+            field["aliases"] = new JsonArray([.. member.Aliases.Select(alias => JsonValue.Create(alias))]);
+        }
+
+        return field;
+    }
 
     private JsonNode Define(string name, Type type, IReadOnlyList<string> aliases, Func<string, JsonObject> write)
     {
-        if (_named.TryGetValue(name, out var known))
+        if (_named.TryGetValue(name, out var definedType))
         {
-            if (known != type)
+            if (definedType != type)
             {
                 throw new NotSupportedException(
-                    $"{known} and {type} have the same name in Avro, {name}: give one of them another with [AvroName].");
+                    $"{definedType} and {type} have the same name in Avro, {name}: give one of them another with [AvroName].");
             }
 
             return name;

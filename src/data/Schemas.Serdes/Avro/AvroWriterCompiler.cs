@@ -33,19 +33,20 @@ internal sealed class AvroWriterCompiler
         var problem = "";
         foreach (var i in Enumerable.Range(0, branches.Count).OrderBy(i => RankOf(branches[i], type.Type)))
         {
-            if (write is not null)
+            if (i == nullBranch)
             {
-                break;
+                continue;
             }
 
             try
             {
-                write = i == nullBranch
-                    ? null
-                    : WriteValue(branches[i], type, value.Type == type.Type ? value : Expression.Property(value, nameof(Nullable<>.Value)), place);
-                write = write is null || schema.Kind != AvroKind.Union
-                    ? write
-                    : Expression.Block(Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
+                write = WriteValue(branches[i], type, UnwrapNullable(value, type), place);
+                if (schema.Kind == AvroKind.Union)
+                {
+                    write = Expression.Block(Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
+                }
+
+                break;
             }
             catch (InvalidSchemaException e)
             {
@@ -64,25 +65,48 @@ internal sealed class AvroWriterCompiler
         }
 
         // A reference may be null at run time even if its type is not nullable.
-        var whenNull = nullBranch < 0 || schema.Kind != AvroKind.Union
-            ? (Expression)Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ThrowNull), null, Expression.Constant(place))
-            : Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
-        return Expression.IfThenElse(Expression.Equal(value, Expression.Constant(null, value.Type)), whenNull, write);
+        var isNull = Expression.Equal(value, Expression.Constant(null, value.Type));
+        return Expression.IfThenElse(isNull, BuildNullWrite(schema, nullBranch, place), write);
+    }
+
+    private static Expression UnwrapNullable(Expression value, ClrType type) =>
+        value.Type == type.Type ? value : Expression.Property(value, nameof(Nullable<>.Value));
+
+    private MethodCallExpression BuildNullWrite(AvroType schema, int nullBranch, string place)
+    {
+        if (nullBranch < 0 || schema.Kind != AvroKind.Union)
+        {
+            return Values(nameof(CompiledAvroHelpers.ThrowNull), Expression.Constant(place));
+        }
+
+        return Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
     }
 
     /// <summary>Ranks the union branches for a .NET type. Branches that keep the value unchanged come first.</summary>
     private static int RankOf(AvroType branch, Type type) => branch.Kind switch
     {
-        // Match by name, because different records often have the same fields. The short name also counts, because .NET namespaces usually
-        // differ from the schema's.
-        AvroKind.Record or AvroKind.Enum =>
-            branch.Name!.Full == ClrTypes.NameOf(type) ? 0 : branch.Name.Name == ShortNameOf(ClrTypes.NameOf(type)) ? 1 : 2,
+        AvroKind.Record or AvroKind.Enum => RankBranchByName(branch, type),
         AvroKind.Fixed => 1,
         AvroKind.Int => type == typeof(long) || type == typeof(uint) || type.IsEnum ? 1 : 0,
         AvroKind.Double => type == typeof(float) ? 1 : 2,
         AvroKind.Float => type == typeof(float) ? 0 : 3,
         _ => 0,
     };
+
+    /// <summary>
+    /// Matches by name, because different records often have the same fields. The short name also counts, because .NET
+    /// namespaces usually differ from the schema's.
+    /// </summary>
+    private static int RankBranchByName(AvroType branch, Type type)
+    {
+        var fullName = ClrTypes.NameOf(type);
+        if (branch.Name!.Full == fullName)
+        {
+            return 0;
+        }
+
+        return branch.Name.Name == ShortNameOf(fullName) ? 1 : 2;
+    }
 
     private static string ShortNameOf(string name) => name[(name.LastIndexOf('.') + 1)..];
 
@@ -101,9 +125,9 @@ internal sealed class AvroWriterCompiler
 
     private MethodCallExpression WriteRecord(AvroType schema, Type type, Expression value)
     {
-        if (_mismatches.TryGetValue((schema, type), out var known))
+        if (_mismatches.TryGetValue((schema, type), out var mismatch))
         {
-            throw new InvalidSchemaException(known);
+            throw new InvalidSchemaException(mismatch);
         }
 
         if (!_records.TryGetValue((schema, type), out var writer))
@@ -111,7 +135,8 @@ internal sealed class AvroWriterCompiler
             CompiledAvroHelpers.CheckDepth();
             var record = ClrTypes.RecordOf(type);
             // Register the writer before its members are compiled, because the type may be recursive.
-            _records[(schema, type)] = writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
+            writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
+            _records[(schema, type)] = writer;
             var body = writer.GetType().GetProperty(nameof(AvroRecordWriter<>.Body))!;
             try
             {
@@ -149,12 +174,15 @@ internal sealed class AvroWriterCompiler
                 steps.Add(Expression.Assign(variable, Expression.Property(value, member.Property)));
                 steps.Add(Write(field.Type, member.Type, variable, $"{record.Type.Name}.{member.Property.Name}"));
             }
+            else if (field.Default is not null)
+            {
+                var encodedDefault = Expression.Constant(field.DefaultData);
+                steps.Add(Values(nameof(CompiledAvroHelpers.WriteEncoded), encodedDefault, _data));
+            }
             else
             {
-                steps.Add(field.Default is not null
-                    ? Values(nameof(CompiledAvroHelpers.WriteEncoded), Expression.Constant(field.DefaultData), _data)
-                    : throw new InvalidSchemaException(
-                        $"The schema's field '{field.Name}' of '{schema.BranchName}' has no default, and {record.Type.Name} has no such member."));
+                throw new InvalidSchemaException(
+                    $"The schema's field '{field.Name}' of '{schema.BranchName}' has no default, and {record.Type.Name} has no such member.");
             }
         }
 
@@ -171,71 +199,113 @@ internal sealed class AvroWriterCompiler
 
     private MethodCallExpression WriteSymbol(AvroType schema, Type type, Expression value, string place)
     {
-        var cases = AvroTypeSchema.SymbolsOf(type).DistinctBy(symbol => symbol.Value).Select(symbol => Expression.SwitchCase(
-            schema.FindSymbol(symbol.Name) is >= 0 and var index
-                ? Expression.Constant((long)index)
-                : Fail($"The schema's enum '{schema.BranchName}' has no symbol '{symbol.Name}'."),
-            Expression.Constant(symbol.Value, type)));
-        return Call(
-            nameof(AvroEncoder.WriteLong), Expression.Switch(value, Fail($"{place} has a value that {type.Name} does not name."), cases.ToArray()));
+        var cases = new List<SwitchCase>();
+        foreach (var symbol in AvroTypeSchema.SymbolsOf(type).DistinctBy(symbol => symbol.Value))
+        {
+            var index = BuildSymbolIndex(schema, symbol.Name);
+            cases.Add(Expression.SwitchCase(index, Expression.Constant(symbol.Value, type)));
+        }
+
+        var defaultCase = Fail($"{place} has a value that {type.Name} does not name.");
+        return Call(nameof(AvroEncoder.WriteLong), Expression.Switch(value, defaultCase, cases.ToArray()));
+    }
+
+    private static Expression BuildSymbolIndex(AvroType schema, string symbol)
+    {
+        var index = schema.FindSymbol(symbol);
+        if (index >= 0)
+        {
+            return Expression.Constant((long)index);
+        }
+
+        return Fail($"The schema's enum '{schema.BranchName}' has no symbol '{symbol}'.");
     }
 
     /// <returns>Null if the .NET type cannot be converted to this Avro type.</returns>
     private Expression? WritePrimitive(AvroType schema, ClrType type, Expression value)
     {
-        var from = type.Type;
-        if (from == typeof(decimal))
+        var source = type.Type;
+        if (source == typeof(decimal))
         {
-            return AvroLogical.DigitsOf(schema) is not var (precision, scale) ? null
-                : schema.Kind == AvroKind.Bytes
-                    ? Values(
-                        nameof(CompiledAvroHelpers.WriteBytes),
-                        Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale)),
-                        _data)
-                    : Values(
-                        nameof(CompiledAvroHelpers.WriteEncoded),
-                        Values(
-                            nameof(CompiledAvroHelpers.BytesOf), value,
-                            Expression.Constant(precision), Expression.Constant(scale), Expression.Constant(schema.Size)),
-                        _data);
+            return BuildDecimalWrite(schema, value);
         }
 
-        if (from == typeof(Guid))
+        if (source == typeof(Guid))
         {
-            return !AvroLogical.IsGuid(schema) ? null
-                : schema.Kind == AvroKind.String
-                    ? Values(nameof(CompiledAvroHelpers.WriteString), Values(nameof(CompiledAvroHelpers.TextOf), value), _data)
-                    : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value), _data);
+            return BuildGuidWrite(schema, value);
         }
 
-        if (from == typeof(DateOnly))
+        if (source == typeof(DateOnly))
         {
             return AvroLogical.IsDate(schema) ? WriteLong(Values(nameof(CompiledAvroHelpers.DaysOf), value)) : null;
         }
 
-        var isTimeOfDay = from == typeof(TimeOnly) || from == typeof(TimeSpan);
-        if (isTimeOfDay || from == typeof(DateTime) || from == typeof(DateTimeOffset))
+        var isTimeOfDay = source == typeof(TimeOnly) || source == typeof(TimeSpan);
+        if (isTimeOfDay || source == typeof(DateTime) || source == typeof(DateTimeOffset))
         {
-            return AvroLogical.UnitOf(schema, isTimeOfDay) is { } unit
-                ? WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit)))
-                : null;
+            if (AvroLogical.UnitOf(schema, isTimeOfDay) is not { } unit)
+            {
+                return null;
+            }
+
+            return WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit)));
         }
 
-        var isWhole = from.IsEnum || (from.IsPrimitive && from != typeof(bool) && from != typeof(float) && from != typeof(double));
+        var isFloatingPoint = source == typeof(float) || source == typeof(double);
+        var isIntegerPrimitive = source.IsPrimitive && source != typeof(bool) && !isFloatingPoint;
+        var isInteger = source.IsEnum || isIntegerPrimitive;
         return schema.Kind switch
         {
-            AvroKind.Boolean when from == typeof(bool) => Call(nameof(AvroEncoder.WriteBoolean), value),
-            AvroKind.Long when isWhole => WriteLong(value),
-            AvroKind.Int when isWhole => WriteLong(from == typeof(int) ? value : Expression.ConvertChecked(value, typeof(int))),
-            AvroKind.Float when from == typeof(float) || isWhole => Call(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
-            AvroKind.Double when from == typeof(float) || from == typeof(double) || isWhole =>
+            AvroKind.Boolean when source == typeof(bool) => Call(nameof(AvroEncoder.WriteBoolean), value),
+            AvroKind.Long when isInteger => WriteLong(value),
+            AvroKind.Int when source == typeof(int) => WriteLong(value),
+            AvroKind.Int when isInteger => WriteLong(Expression.ConvertChecked(value, typeof(int))),
+            AvroKind.Float when source == typeof(float) || isInteger => Call(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
+            AvroKind.Double when isFloatingPoint || isInteger =>
                 Call(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
-            AvroKind.String when from == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteString), value, _data),
-            AvroKind.Bytes when from == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
-            AvroKind.Fixed when from == typeof(byte[]) =>
+            AvroKind.String when source == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteString), value, _data),
+            AvroKind.Bytes when source == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
+            AvroKind.Fixed when source == typeof(byte[]) =>
                 Values(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
             _ => null,
         };
+    }
+
+    private MethodCallExpression? BuildDecimalWrite(AvroType schema, Expression value)
+    {
+        if (AvroLogical.DigitsOf(schema) is not { } digits)
+        {
+            return null;
+        }
+
+        var precision = Expression.Constant(digits.Precision);
+        var scale = Expression.Constant(digits.Scale);
+        if (schema.Kind == AvroKind.Bytes)
+        {
+            var bytes = Values(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale);
+            return Values(nameof(CompiledAvroHelpers.WriteBytes), bytes, _data);
+        }
+
+        var size = Expression.Constant(schema.Size);
+        var fixedBytes = Values(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale, size);
+        return Values(nameof(CompiledAvroHelpers.WriteEncoded), fixedBytes, _data);
+    }
+
+    private MethodCallExpression? BuildGuidWrite(AvroType schema, Expression value)
+    {
+        if (!AvroLogical.IsGuid(schema))
+        {
+            return null;
+        }
+
+        if (schema.Kind == AvroKind.String)
+        {
+            var text = Values(nameof(CompiledAvroHelpers.TextOf), value);
+            return Values(nameof(CompiledAvroHelpers.WriteString), text, _data);
+        }
+
+        var bytes = Values(nameof(CompiledAvroHelpers.BytesOf), value);
+        return Values(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _data);
     }
 
     private MethodCallExpression WriteLong(Expression value) => Call(nameof(AvroEncoder.WriteLong), Expression.Convert(value, typeof(long)));
@@ -249,8 +319,9 @@ internal sealed class AvroWriterCompiler
     private static MethodCallExpression Fail(string problem) =>
         Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
 
-    private static InvalidSchemaException Mismatch(AvroType schema, ClrType type, string place) =>
-        new(
-            $"{place} is of the type {type}, and the schema has '{schema.BranchName}'"
-            + $"{(schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} there.");
+    private static InvalidSchemaException Mismatch(AvroType schema, ClrType type, string place)
+    {
+        var suffix = schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "";
+        return new($"{place} is of the type {type}, and the schema has '{schema.BranchName}'{suffix} there.");
+    }
 }

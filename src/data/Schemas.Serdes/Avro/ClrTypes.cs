@@ -28,16 +28,28 @@ internal static class ClrTypes
 
     /// <summary>The schema in the type's <see cref="AvroSchemaAttribute"/>; null if it has none.</summary>
     /// <exception cref="InvalidSchemaException">The attribute's text is no schema.</exception>
-    public static AvroSchema? DeclaredSchemaOf(Type type) =>
-        type.GetCustomAttribute<AvroSchemaAttribute>() is { } given ? (AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, given.Text) : null;
+    public static AvroSchema? DeclaredSchemaOf(Type type)
+    {
+        if (type.GetCustomAttribute<AvroSchemaAttribute>() is not { } attribute)
+        {
+            return null;
+        }
+
+        return (AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, attribute.Text);
+    }
 
     /// <summary>Refuses a type that has its data only in fields, such as a tuple or a <c>BigInteger</c>. A type without any data passes.</summary>
     /// <param name="written">How many of its members a format writes.</param>
     /// <exception cref="NotSupportedException">All values would be written alike.</exception>
     public static void CheckKeepsData(Type type, int written)
     {
-        var fields = BindingFlags.Instance | BindingFlags.Public | (type.IsValueType ? BindingFlags.NonPublic : default);
-        if (written == 0 && type.GetFields(fields).Length > 0)
+        var fieldFlags = BindingFlags.Instance | BindingFlags.Public;
+        if (type.IsValueType)
+        {
+            fieldFlags |= BindingFlags.NonPublic;
+        }
+
+        if (written == 0 && type.GetFields(fieldFlags).Length > 0)
         {
             throw new NotSupportedException(
                 $"{type} would be written as an empty record: it has no public property that can be set. Use a record with properties.");
@@ -55,7 +67,9 @@ internal static class ClrTypes
 
         if (type.IsEnum)
         {
-            return new ClrType(type, isNullable, type.IsDefined(typeof(FlagsAttribute)) ? ClrKind.Value : ClrKind.Enum);
+            // A combination of flags has no symbol, so such an enum is written as a number.
+            var kind = type.IsDefined(typeof(FlagsAttribute)) ? ClrKind.Value : ClrKind.Enum;
+            return new ClrType(type, isNullable, kind);
         }
 
         if (type.IsArray && type.GetArrayRank() == 1)
@@ -66,9 +80,7 @@ internal static class ClrTypes
         if (type.IsGenericType)
         {
             var arguments = type.GetGenericArguments();
-            if (arguments.Length == 1
-                && (type.IsAssignableFrom(typeof(List<>).MakeGenericType(arguments))
-                    || type.IsAssignableFrom(typeof(HashSet<>).MakeGenericType(arguments))))
+            if (arguments.Length == 1 && IsListOrSet(type, arguments[0]))
             {
                 return new ClrType(type, isNullable, ClrKind.List, Part(arguments[0], nullability?.GenericTypeArguments[0]));
             }
@@ -79,8 +91,7 @@ internal static class ClrTypes
             }
         }
 
-        if (type.IsInterface || type.IsAbstract || type.IsPrimitive || type.IsPointer || type == typeof(object)
-            || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
+        if (!CanMapToRecord(type))
         {
             throw new NotSupportedException(
                 $"There is no Avro type for {type}. Collections may be arrays, List, HashSet, Dictionary with strings as keys, "
@@ -90,25 +101,44 @@ internal static class ClrTypes
         return new ClrType(type, isNullable, ClrKind.Record);
     }
 
-    private static ClrType Part(Type type, NullabilityInfo? nullability) =>
-        Of(type, nullability, nullability is null ? Nullable.GetUnderlyingType(type) is not null : IsNullable(nullability));
+    private static bool IsListOrSet(Type type, Type itemType) =>
+        type.IsAssignableFrom(typeof(List<>).MakeGenericType(itemType))
+        || type.IsAssignableFrom(typeof(HashSet<>).MakeGenericType(itemType));
+
+    private static bool CanMapToRecord(Type type)
+    {
+        var hasUnknownMembers = type.IsInterface || type.IsAbstract || type == typeof(object);
+        var hasNoDataMembers = type.IsPrimitive || type.IsPointer || typeof(Delegate).IsAssignableFrom(type);
+        var isCollection = typeof(IEnumerable).IsAssignableFrom(type);
+        return !hasUnknownMembers && !hasNoDataMembers && !isCollection;
+    }
+
+    private static ClrType Part(Type type, NullabilityInfo? nullability)
+    {
+        var isNullable = nullability is null ? Nullable.GetUnderlyingType(type) is not null : IsNullable(nullability);
+        return Of(type, nullability, isNullable);
+    }
 
     /// <remarks>In code that was compiled without nullable reference types, every reference counts as nullable.</remarks>
-    private static bool IsNullable(NullabilityInfo nullability) =>
-        nullability.Type.IsValueType ? Nullable.GetUnderlyingType(nullability.Type) is not null : nullability.ReadState != NullabilityState.NotNull;
+    private static bool IsNullable(NullabilityInfo nullability)
+    {
+        if (nullability.Type.IsValueType)
+        {
+            return Nullable.GetUnderlyingType(nullability.Type) is not null;
+        }
+
+        return nullability.ReadState != NullabilityState.NotNull;
+    }
 
     private static ClrRecord ReadRecord(Type type)
     {
+        // Properties of base classes come first, so that a derived class adds its fields at the end.
         var properties = type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(property => property.GetMethod is { IsPublic: true } && property.GetIndexParameters().Length == 0
-                && !property.IsDefined(typeof(IgnoreDataMemberAttribute)))
-            // Properties of base classes come first, so that a derived class adds its fields at the end.
-            .OrderBy(property => DepthOf(property.DeclaringType!)).ThenBy(property => property.MetadataToken).ToList();
-        var constructors = type.GetConstructors().Where(constructor => !IsCopying(constructor, type)).ToList();
-        var constructor = constructors.FirstOrDefault(constructor => constructor.GetParameters().Length == 0)
-            ?? constructors.OrderByDescending(constructor => constructor.GetParameters().Length)
-                .FirstOrDefault(constructor =>
-                    Array.TrueForAll(constructor.GetParameters(), parameter => PropertyOf(parameter, properties) is not null));
+            .Where(IsSerializableProperty)
+            .OrderBy(property => DepthOf(property.DeclaringType!))
+            .ThenBy(property => property.MetadataToken)
+            .ToList();
+        var constructor = ChooseConstructor(type, properties);
         if (constructor is null && !type.IsValueType)
         {
             throw new NotSupportedException(
@@ -117,14 +147,41 @@ internal static class ClrTypes
 
         var parameters = constructor?.GetParameters() ?? [];
         var nullability = new NullabilityInfoContext();
-        var members = properties
-            .Select(property =>
-                (Property: property, Parameter: parameters.FirstOrDefault(parameter => PropertyOf(parameter, properties) == property)))
+        var members = new List<ClrMember>();
+        foreach (var property in properties)
+        {
+            var parameter = parameters.FirstOrDefault(candidate => PropertyOf(candidate, properties) == property);
             // A property that cannot be set is computed from others, so it does not become a field.
-            .Where(entry => entry.Parameter is not null || entry.Property.SetMethod is { IsPublic: true })
-            .Select(entry => ReadMember(entry.Property, entry.Parameter, nullability)).ToList();
+            if (parameter is not null || property.SetMethod is { IsPublic: true })
+            {
+                members.Add(ReadMember(property, parameter, nullability));
+            }
+        }
+
         CheckKeepsData(type, members.Count);
         return new ClrRecord(type, NameOf(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
+    }
+
+    private static bool IsSerializableProperty(PropertyInfo property) =>
+        property.GetMethod is { IsPublic: true }
+        && property.GetIndexParameters().Length == 0
+        && !property.IsDefined(typeof(IgnoreDataMemberAttribute));
+
+    /// <summary>The parameterless constructor, or else the longest one whose parameters all match properties.</summary>
+    private static ConstructorInfo? ChooseConstructor(Type type, List<PropertyInfo> properties)
+    {
+        var constructors = type.GetConstructors().Where(constructor => !IsCopying(constructor, type)).ToList();
+        var parameterless = constructors.FirstOrDefault(constructor => constructor.GetParameters().Length == 0);
+        if (parameterless is not null)
+        {
+            return parameterless;
+        }
+
+        return constructors
+            .OrderByDescending(constructor => constructor.GetParameters().Length)
+            .FirstOrDefault(constructor => Array.TrueForAll(constructor.GetParameters(), HasMatchingProperty));
+
+        bool HasMatchingProperty(ParameterInfo parameter) => PropertyOf(parameter, properties) is not null;
     }
 
     private static ClrMember ReadMember(PropertyInfo property, ParameterInfo? parameter, NullabilityInfoContext nullability)
@@ -136,26 +193,45 @@ internal static class ClrTypes
             type = type with { Precision = digits.Precision, Scale = digits.Scale };
         }
 
-        var given = Find<DefaultValueAttribute>(property, parameter);
-        var (hasDefault, value) = given is not null ? (true, given.Value)
-            : parameter?.HasDefaultValue == true ? (true, parameter.DefaultValue)
-            : (type.IsNullable, null);
+        var value = FindDeclaredDefault(property, parameter);
         // Reflection also reports null as the default of "Guid id = default". Null counts as a default only for a nullable type.
-        hasDefault &= value is null ? type.IsNullable : TryConvert(ref value, type.Type);
+        var hasDefault = type.IsNullable;
+        if (value is not null)
+        {
+            hasDefault = TryConvert(ref value, type.Type);
+        }
+
         return new ClrMember(
             Find<AvroNameAttribute>(property, parameter)?.Name ?? property.Name,
             Find<AvroAliasAttribute>(property, parameter)?.Names ?? [],
             property, type, parameter, hasDefault, value);
     }
 
+    private static object? FindDeclaredDefault(PropertyInfo property, ParameterInfo? parameter)
+    {
+        if (Find<DefaultValueAttribute>(property, parameter) is { } attribute)
+        {
+            return attribute.Value;
+        }
+
+        return parameter is { HasDefaultValue: true } ? parameter.DefaultValue : null;
+    }
+
     /// <summary>Converts a default value to the member's type. For example, an attribute may give an int for a double.</summary>
     /// <returns>False if a schema cannot express the default.</returns>
     private static bool TryConvert(ref object value, Type type)
     {
-        value = type.IsEnum ? Enum.ToObject(type, value)
-            : type.IsPrimitive && value is IConvertible and not string ? Convert.ChangeType(value, type, CultureInfo.InvariantCulture)
-            : value;
-        return value.GetType() == type && (type.IsEnum || type.IsPrimitive || type == typeof(string));
+        if (type.IsEnum)
+        {
+            value = Enum.ToObject(type, value);
+        }
+        else if (type.IsPrimitive && value is IConvertible and not string)
+        {
+            value = Convert.ChangeType(value, type, CultureInfo.InvariantCulture);
+        }
+
+        var supportsDefault = type.IsEnum || type.IsPrimitive || type == typeof(string);
+        return value.GetType() == type && supportsDefault;
     }
 
     /// <summary>Finds an attribute on a property or on its constructor parameter, where positional records have it.</summary>
@@ -167,21 +243,25 @@ internal static class ClrTypes
     /// </summary>
     public static string NameOf(Type type)
     {
-        if (type.GetCustomAttribute<AvroNameAttribute>() is { } given)
+        if (type.GetCustomAttribute<AvroNameAttribute>() is { } attribute)
         {
-            return given.Name;
+            return attribute.Name;
         }
 
         // The compiler's names of anonymous types are not valid in Avro, and change between builds.
         var name = type.Name.StartsWith("<>", StringComparison.Ordinal) ? "Anonymous" : type.Name.Split('`')[0];
         if (type.IsGenericType)
         {
-            name += "Of" + string.Join(
-                "And",
-                type.GetGenericArguments().Select(argument => NameOf(argument).Split('.')[^1].Replace("[]", "Array", StringComparison.Ordinal)));
+            name += "Of" + string.Join("And", type.GetGenericArguments().Select(GetTypeArgumentName));
         }
 
-        return type.Namespace is { } space ? $"{space}.{name}" : name;
+        return type.Namespace is null ? name : $"{type.Namespace}.{name}";
+    }
+
+    private static string GetTypeArgumentName(Type argument)
+    {
+        var shortName = NameOf(argument).Split('.')[^1];
+        return shortName.Replace("[]", "Array", StringComparison.Ordinal);
     }
 
     private static PropertyInfo? PropertyOf(ParameterInfo parameter, List<PropertyInfo> properties) =>
@@ -189,7 +269,7 @@ internal static class ClrTypes
             property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) && property.PropertyType == parameter.ParameterType);
 
     private static bool IsCopying(ConstructorInfo constructor, Type type) =>
-        constructor.GetParameters() is [{ ParameterType: var only }] && only == type;
+        constructor.GetParameters() is [var parameter] && parameter.ParameterType == type;
 
-    private static int DepthOf(Type type) => type.BaseType is { } above ? DepthOf(above) + 1 : 0;
+    private static int DepthOf(Type type) => type.BaseType is { } baseType ? DepthOf(baseType) + 1 : 0;
 }

@@ -14,6 +14,9 @@ internal static class CompiledAvroHelpers
     private const int MaxItemsAtOnce = 1000;
     private const int MaxDecimalBytes = 1000;
 
+    /// <summary>The most digits after the point that a <see cref="decimal"/> holds.</summary>
+    private const int MaxDecimalScale = 28;
+
     public static string ReadString(ref AvroDecoder data) => Encoding.UTF8.GetString(data.ReadString());
 
     public static byte[] ReadBytes(ref AvroDecoder data) => data.ReadBytes().ToArray();
@@ -111,10 +114,16 @@ internal static class CompiledAvroHelpers
         data.WriteFixed(value);
     }
 
-    public static void WriteSymbol(string value, AvroType type, ref AvroEncoder data) =>
-        data.WriteLong(type.FindSymbol(value) is >= 0 and var index
-            ? index
-            : throw new FormatException($"The enum '{type.BranchName}' has no symbol '{value}'."));
+    public static void WriteSymbol(string value, AvroType type, ref AvroEncoder data)
+    {
+        var index = type.FindSymbol(value);
+        if (index < 0)
+        {
+            throw new FormatException($"The enum '{type.BranchName}' has no symbol '{value}'.");
+        }
+
+        data.WriteLong(index);
+    }
 
     public static void WriteList<T>(IEnumerable<T> items, AvroWrite<T> write, ref AvroEncoder data)
     {
@@ -166,18 +175,31 @@ internal static class CompiledAvroHelpers
     public static byte[] BytesOf(Guid guid) => guid.ToByteArray(bigEndian: true);
 
     /// <param name="unit">The unit in ticks; less than one for nanoseconds.</param>
-    /// <param name="zero">The ticks that the value 0 stands for.</param>
-    /// <param name="what">The range of the .NET type, for the error message.</param>
-    private static long TicksOf(long value, double unit, long zero, long min, long max, string what)
+    /// <param name="epochTicks">The ticks that the value 0 stands for.</param>
+    /// <param name="rangeDescription">The range of the .NET type, for the error message.</param>
+    private static long TicksOf(long value, double unit, long epochTicks, long min, long max, string rangeDescription)
     {
-        var ticks = (unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit) + zero;
-        return ticks >= min && ticks <= max
-            ? (long)ticks
-            : throw new FormatException($"{value} is not {what}, as its .NET type needs. Let the member be a long to read the number itself.");
+        var ticksSinceEpoch = unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit;
+        var ticks = ticksSinceEpoch + epochTicks;
+        if (ticks < min || ticks > max)
+        {
+            throw new FormatException(
+                $"{value} is not {rangeDescription}, as its .NET type needs. Let the member be a long to read the number itself.");
+        }
+
+        return (long)ticks;
     }
 
-    public static long UnitsOf(long ticks, double unit) =>
-        unit < 1 ? checked((long)(ticks / (decimal)unit)) : (long)Math.Floor((decimal)ticks / (long)unit);
+    public static long UnitsOf(long ticks, double unit)
+    {
+        var isNanoseconds = unit < 1;
+        if (isNanoseconds)
+        {
+            return checked((long)(ticks / (decimal)unit));
+        }
+
+        return (long)Math.Floor((decimal)ticks / (long)unit);
+    }
 
     public static DateTime TimeOf(long value, double unit) =>
         new(TicksOf(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
@@ -185,8 +207,11 @@ internal static class CompiledAvroHelpers
     public static DateTimeOffset OffsetTimeOf(long value, double unit) => new(TimeOf(value, unit));
 
     /// <remarks>A time of unspecified kind counts as UTC, so that the data does not depend on the machine's time zone.</remarks>
-    public static long UnitsOf(DateTime time, double unit) =>
-        UnitsOf((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks - DateTime.UnixEpoch.Ticks, unit);
+    public static long UnitsOf(DateTime time, double unit)
+    {
+        var utcTime = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
+        return UnitsOf(utcTime.Ticks - DateTime.UnixEpoch.Ticks, unit);
+    }
 
     public static long UnitsOf(DateTimeOffset time, double unit) => UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
 
@@ -220,22 +245,27 @@ internal static class CompiledAvroHelpers
         }
 
         var unscaled = new BigInteger(bytes, isBigEndian: true);
-        if (keepsZeros && scale <= 28 && BigInteger.Abs(unscaled) <= (BigInteger)decimal.MaxValue)
+        if (keepsZeros && scale <= MaxDecimalScale && BigInteger.Abs(unscaled) <= (BigInteger)decimal.MaxValue)
         {
             return (decimal)unscaled * new decimal(1, 0, 0, isNegative: false, (byte)scale);
         }
 
         var magnitude = BigInteger.Pow(10, scale);
-        var whole = BigInteger.DivRem(unscaled, magnitude, out var rest);
-        if (BigInteger.Abs(whole) > (BigInteger)decimal.MaxValue)
+        var integerPart = BigInteger.DivRem(unscaled, magnitude, out var remainder);
+        if (BigInteger.Abs(integerPart) > (BigInteger)decimal.MaxValue)
         {
             throw new FormatException($"{unscaled}E-{scale} is too large for a decimal. Let the member be a byte[] to read its digits.");
         }
 
         // Convert the two parts separately, because the unscaled value may have more digits than a decimal.
-        return (decimal)whole + (scale <= 28
-            ? (decimal)rest / (decimal)magnitude
-            : (decimal)(rest / BigInteger.Pow(10, scale - 28)) / (decimal)BigInteger.Pow(10, 28));
+        if (scale > MaxDecimalScale)
+        {
+            remainder /= BigInteger.Pow(10, scale - MaxDecimalScale);
+            magnitude = BigInteger.Pow(10, MaxDecimalScale);
+        }
+
+        var fraction = (decimal)remainder / (decimal)magnitude;
+        return (decimal)integerPart + fraction;
     }
 
     public static byte[] BytesOf(decimal value, int precision, int scale)
@@ -243,6 +273,7 @@ internal static class CompiledAvroHelpers
         var valueScale = value.Scale;
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(value, bits);
+        // The first three words are the 96-bit absolute value, least significant first.
         var unscaled = (new BigInteger((uint)bits[2]) << 64) + (new BigInteger((uint)bits[1]) << 32) + (uint)bits[0];
         if (valueScale > scale)
         {
@@ -258,25 +289,34 @@ internal static class CompiledAvroHelpers
             unscaled *= BigInteger.Pow(10, scale - valueScale);
         }
 
-        return unscaled < BigInteger.Pow(10, precision)
-            ? (decimal.IsNegative(value) ? -unscaled : unscaled).ToByteArray(isBigEndian: true)
-            : throw new FormatException(
+        if (unscaled >= BigInteger.Pow(10, precision))
+        {
+            throw new FormatException(
                 $"{value} has more than the {precision} digits that its schema has, of which {scale} stand behind the point: set [AvroDecimal].");
+        }
+
+        if (decimal.IsNegative(value))
+        {
+            unscaled = -unscaled;
+        }
+
+        return unscaled.ToByteArray(isBigEndian: true);
     }
 
     /// <summary>Encodes a decimal as an Avro fixed: the number is sign-extended to the size.</summary>
     public static byte[] BytesOf(decimal value, int precision, int scale, int size)
     {
         var bytes = BytesOf(value, precision, scale);
-        var all = new byte[size];
+        var padded = new byte[size];
         if (bytes.Length > size)
         {
             throw new FormatException($"{value} needs {bytes.Length} bytes, and its schema has {size}.");
         }
 
-        all.AsSpan(0, size - bytes.Length).Fill(decimal.IsNegative(value) && value != 0 ? byte.MaxValue : (byte)0);
-        bytes.CopyTo(all, size - bytes.Length);
-        return all;
+        var signByte = value < 0 ? byte.MaxValue : (byte)0;
+        padded.AsSpan(0, size - bytes.Length).Fill(signByte);
+        bytes.CopyTo(padded, size - bytes.Length);
+        return padded;
     }
 
     public static void ThrowNull(string what) => throw new FormatException($"{what} is null, and its schema has no null there.");

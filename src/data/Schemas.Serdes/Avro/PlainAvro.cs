@@ -10,8 +10,8 @@ internal sealed class PlainAvro<T> : DataFormat<T>
     public PlainAvro(SchemaDefinition? schema)
     {
         var text = schema?.Text ?? ClrTypes.DeclaredSchemaOf(typeof(T))?.CanonicalText ?? AvroTypeSchema.Of(_type);
-        _schema = new ValueSchema(
-            new SchemaDefinition(SchemaFormat.Avro, text), _type.Kind == ClrKind.Record ? ClrTypes.NameOf(_type.Type) : null).Replaced(schema);
+        var recordName = _type.Kind == ClrKind.Record ? ClrTypes.NameOf(_type.Type) : null;
+        _schema = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordName).Replaced(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Avro;

@@ -6,11 +6,11 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Holds decrypted data keys for a limited time, so that a key that is deleted in the registry stops working. Thread-safe.</summary>
 /// <remarks>
 /// A serde prepares a record asynchronously, and then writes or reads it at once. The preparation fetches every key that is older than
-/// <see cref="SchemaRegistryOptions.KeyMaxAge"/>, and fails if the registry does not respond. The second step takes what the first has left.
+/// <see cref="SchemaRegistryOptions.KeyMaxAge"/>, and fails if the registry does not respond. Writing and reading use only cached keys.
 /// </remarks>
 internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions options)
 {
-    /// <summary>How long a key outlives its age, for records that were prepared just before.</summary>
+    /// <summary>How long a key stays usable after its maximum age, for records that were just prepared.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
 
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
@@ -25,7 +25,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// <exception cref="RegistryException">The registry does not respond.</exception>
     public async ValueTask PrepareAsync(string subject, IReadOnlyList<KeyName?> names, Action<IDataKeys> run, CancellationToken cancellation)
     {
-        if (!names.Contains(null))
+        var dependsOnRecord = names.Contains(null);
+        if (!dependsOnRecord)
         {
             foreach (var name in names.Where(name => !IsFresh(subject, name!)))
             {
@@ -36,10 +37,16 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         }
 
         var probe = new Probe(this, subject);
-        for (var toWrite = 0; probe.FindMissing(run) is { } missing;)
+        var writeKeyCount = 0;
+        while (probe.FindMissing(run) is { } missing)
         {
+            if (missing.Version is null)
+            {
+                writeKeyCount++;
+            }
+
             // A rule writes with one key. Without this limit, each further run would create another.
-            if (missing.Version is null && ++toWrite > names.Count)
+            if (writeKeyCount > names.Count)
             {
                 throw new FormatException("The field that names the owner of the key changes each time that the value is serialized.");
             }
@@ -52,8 +59,11 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     private bool IsFresh(string subject, KeyName name) =>
         _entries.TryGetValue((subject, name), out var entry) && !entry.IsAbsent && options.Time.GetElapsedTime(entry.AskedAt) < options.KeyMaxAge;
 
-    private Task FetchAsync(string subject, KeyName name, CancellationToken cancellation) =>
-        _fetching.GetOrAdd((subject, name), key => new Lazy<Task>(() => LoadAsync(key.Subject, key.Name))).Value.WaitAsync(cancellation);
+    private Task FetchAsync(string subject, KeyName name, CancellationToken cancellation)
+    {
+        var fetch = _fetching.GetOrAdd((subject, name), key => new Lazy<Task>(() => LoadAsync(key.Subject, key.Name)));
+        return fetch.Value.WaitAsync(cancellation);
+    }
 
     private async Task LoadAsync(string subject, KeyName name)
     {
@@ -61,7 +71,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         try
         {
             Sweep(askedAt);
-            _entries[(subject, name)] = new Entry(askedAt, await registry.FetchAsync(subject, name).ConfigureAwait(false), null);
+            var key = await registry.FetchAsync(subject, name).ConfigureAwait(false);
+            _entries[(subject, name)] = new Entry(askedAt, key, Problem: null);
         }
         catch (FormatException e)
         {
@@ -73,7 +84,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         }
     }
 
-    /// <summary>Bounds the cache by the keys that were used lately. There may be one for each person.</summary>
+    /// <summary>Limits the cache to recently used keys. Each person in the data may have a key of their own.</summary>
     private void Sweep(long now)
     {
         if (options.Time.GetElapsedTime(Volatile.Read(ref _sweptAt), now) >= Grace)
@@ -88,12 +99,27 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     private bool IsGone(Entry entry) => options.Time.GetElapsedTime(entry.AskedAt) - Grace >= options.KeyMaxAge;
 
-    private DataKey Find(string subject, KeyName name) => _entries.TryGetValue((subject, name), out var entry) && !IsGone(entry)
-        ? entry.Key ?? throw new FormatException(
-            entry.Problem?.Message
-                ?? $"The registry has no data key of '{subject}{(name.Owner is null ? "" : "@")}{name.Owner}' under the key '{name.Kek}'.",
-            entry.Problem)
-        : throw new InvalidOperationException("A record with encrypted data has to be prepared right before it is written or read.");
+    private DataKey Find(string subject, KeyName name)
+    {
+        if (!_entries.TryGetValue((subject, name), out var entry) || IsGone(entry))
+        {
+            throw new InvalidOperationException(
+                "A record with encrypted data has to be prepared right before it is written or read.");
+        }
+
+        if (entry.Key is not null)
+        {
+            return entry.Key;
+        }
+
+        if (entry.Problem is not null)
+        {
+            throw new FormatException(entry.Problem.Message, entry.Problem);
+        }
+
+        var keySubject = name.Owner is null ? subject : $"{subject}@{name.Owner}";
+        throw new FormatException($"The registry has no data key of '{keySubject}' under the key '{name.Kek}'.");
+    }
 
     private sealed record Entry(long AskedAt, DataKey? Key, FormatException? Problem)
     {
@@ -105,7 +131,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         public DataKey Find(KeyName name) => cache.Find(subject, name);
     }
 
-    /// <summary>Ends a run of the rules at the first key that has to be fetched. It names each key once.</summary>
+    /// <summary>Aborts a run of the rules at the first key that has to be fetched. It reports each key once.</summary>
     private sealed class Probe(KeyCache cache, string subject) : IDataKeys
     {
         private readonly HashSet<KeyName> _named = [];
@@ -128,11 +154,12 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
         public DataKey Find(KeyName name)
         {
-            if (cache.IsFresh(subject, name) || !_named.Add(name))
+            if (cache.IsFresh(subject, name) || _named.Contains(name))
             {
                 return cache.Find(subject, name);
             }
 
+            _named.Add(name);
             _missing = name;
             throw new OperationCanceledException();
         }

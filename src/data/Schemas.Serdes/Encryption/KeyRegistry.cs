@@ -1,80 +1,151 @@
 using System.Globalization;
+using System.Net;
 using System.Security.Cryptography;
 using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
 /// <summary>Gets data keys from a registry's <c>/dek-registry</c>, creates them for writers, and has them decrypted. It caches nothing.</summary>
+/// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that protects it.</remarks>
 internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryOptions options)
 {
     private const string Keks = "/dek-registry/v1/keks";
     private const int KeyNotFound = 40470;
+    private const int FirstVersion = 1;
+    private const int LatestVersion = -1;
 
     /// <returns>Null if the registry has no such key to read with.</returns>
     /// <exception cref="FormatException">The key cannot be used or created, and asking again at once will not change that.</exception>
     /// <exception cref="RegistryException">The registry does not respond, or does not accept the login.</exception>
     public async Task<DataKey?> FetchAsync(string subject, KeyName name)
     {
-        subject = name.Owner is null ? subject : $"{subject}@{name.Owner}";
+        if (name.Owner is not null)
+        {
+            subject = $"{subject}@{name.Owner}";
+        }
+
         try
         {
-            var writes = name.Version is null;
-            // A key that is deleted softly still decrypts, as in Confluent's serializers.
-            var kekPath = $"{Keks}/{Uri.EscapeDataString(name.Kek)}";
-            var kek = await FindAsync($"{kekPath}?deleted={!writes}").ConfigureAwait(false)
-                ?? (writes ? await CreateKekAsync(kekPath, name).ConfigureAwait(false) : null);
+            var kek = await GetOrCreateKekAsync(name).ConfigureAwait(false);
             if (kek is null)
             {
                 return null;
             }
 
-            if ((name.KmsType ?? kek.KmsType) != kek.KmsType || (name.KmsKeyId ?? kek.KmsKeyId) != kek.KmsKeyId)
-            {
-                throw new FormatException($"The registry's key '{name.Kek}' is {kek.KmsType}://{kek.KmsKeyId}, and the rule names another.");
-            }
-
-            var version = name.Version ?? (name.ExpiryDays > 0 ? -1 : 1);
-            var deks = $"{kekPath}/deks/{Uri.EscapeDataString(subject)}";
-            var dekPath = string.Create(CultureInfo.InvariantCulture, $"{deks}/versions/{version}?algorithm={name.Algorithm}&deleted={!writes}");
-            var dek = await FindAsync(dekPath).ConfigureAwait(false);
-            if (writes && (dek is null || IsExpired(dek, name)))
-            {
-                var material = kek.Shared == true
-                    ? null
-                    : await CallAsync(kek.KmsType, (service, limit) => service.EncryptAsync(kek.KmsKeyId!, DataKey.Generate(name.Algorithm), limit))
-                        .ConfigureAwait(false);
-                var next = new KeyBody
-                {
-                    Subject = subject,
-                    Version = (dek?.Version ?? 0) + 1,
-                    Algorithm = name.Algorithm,
-                    EncryptedKeyMaterial = material,
-                };
-                dek = await CreateAsync($"{kekPath}/deks", next, dekPath).ConfigureAwait(false);
-            }
-
+            CheckKekMatchesRule(kek, name);
+            var dek = await GetOrCreateDekAsync(subject, name, kek).ConfigureAwait(false);
             if (dek is null)
             {
                 return null;
             }
 
             // Confluent's registry decrypts the data keys of a shared key itself.
-            var stored = dek.KeyMaterial
-                ?? await CallAsync(kek.KmsType, (service, limit) => service.DecryptAsync(kek.KmsKeyId!, dek.EncryptedKeyMaterial ?? [], limit))
-                    .ConfigureAwait(false);
-            return DataKey.Parse(name.Algorithm, stored, dek.Version ?? 1);
+            var material = dek.KeyMaterial ?? await DecryptDekAsync(kek, dek).ConfigureAwait(false);
+            return DataKey.Parse(name.Algorithm, material, dek.Version ?? FirstVersion);
         }
-        catch (Exception e)
-            when (e is CryptographicException || (e is RegistryException error && StatusOf(error) is 400 or 403 or 404 or 414 or 422))
+        catch (Exception e) when (IsPermanentFailure(e))
         {
             throw new FormatException($"The data key of '{subject}' under the key '{name.Kek}' cannot be used: {e.Message}", e);
         }
     }
 
-    private static int StatusOf(RegistryException error) => error.ErrorCode > 999 ? error.ErrorCode / 100 : error.ErrorCode;
+    private async Task<KeyBody?> GetOrCreateKekAsync(KeyName name)
+    {
+        var isWriting = name.Version is null;
+        var kekPath = GetKekPath(name);
+        // A soft-deleted key still decrypts, as in Confluent's serializers.
+        var kek = await FindAsync($"{kekPath}?deleted={!isWriting}").ConfigureAwait(false);
+        if (kek is null && isWriting)
+        {
+            return await CreateKekAsync(kekPath, name).ConfigureAwait(false);
+        }
 
-    private bool IsExpired(KeyBody dek, KeyName name) =>
-        name.ExpiryDays > 0 && options.Time.GetUtcNow().ToUnixTimeMilliseconds() - dek.Ts > name.ExpiryDays * TimeSpan.MillisecondsPerDay;
+        return kek;
+    }
+
+    private static void CheckKekMatchesRule(KeyBody kek, KeyName name)
+    {
+        var hasOtherType = name.KmsType is not null && name.KmsType != kek.KmsType;
+        var hasOtherKeyId = name.KmsKeyId is not null && name.KmsKeyId != kek.KmsKeyId;
+        if (hasOtherType || hasOtherKeyId)
+        {
+            throw new FormatException(
+                $"The registry's key '{name.Kek}' is {kek.KmsType}://{kek.KmsKeyId}, and the rule names another.");
+        }
+    }
+
+    private async Task<KeyBody?> GetOrCreateDekAsync(string subject, KeyName name, KeyBody kek)
+    {
+        var isWriting = name.Version is null;
+        var versionForWriting = name.ExpiryDays > 0 ? LatestVersion : FirstVersion;
+        var version = name.Version ?? versionForWriting;
+        var deksPath = $"{GetKekPath(name)}/deks";
+        var subjectPath = $"{deksPath}/{Uri.EscapeDataString(subject)}";
+        var dekPath = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{subjectPath}/versions/{version}?algorithm={name.Algorithm}&deleted={!isWriting}");
+        var dek = await FindAsync(dekPath).ConfigureAwait(false);
+        if (!isWriting)
+        {
+            return dek;
+        }
+
+        if (dek is not null && !IsExpired(dek, name))
+        {
+            return dek;
+        }
+
+        byte[]? material = null;
+        if (kek.Shared != true)
+        {
+            material = await GenerateEncryptedDekAsync(kek, name).ConfigureAwait(false);
+        }
+
+        var nextDek = new KeyBody
+        {
+            Subject = subject,
+            Version = (dek?.Version ?? 0) + 1,
+            Algorithm = name.Algorithm,
+            EncryptedKeyMaterial = material,
+        };
+        return await CreateAsync(deksPath, nextDek, dekPath).ConfigureAwait(false);
+    }
+
+    private Task<byte[]> GenerateEncryptedDekAsync(KeyBody kek, KeyName name) => CallAsync(
+        kek.KmsType,
+        (service, timeout) => service.EncryptAsync(kek.KmsKeyId!, DataKey.Generate(name.Algorithm), timeout));
+
+    private Task<byte[]> DecryptDekAsync(KeyBody kek, KeyBody dek) => CallAsync(
+        kek.KmsType,
+        (service, timeout) => service.DecryptAsync(kek.KmsKeyId!, dek.EncryptedKeyMaterial ?? [], timeout));
+
+    private static string GetKekPath(KeyName name) => $"{Keks}/{Uri.EscapeDataString(name.Kek)}";
+
+    private static bool IsPermanentFailure(Exception failure)
+    {
+        if (failure is RegistryException error)
+        {
+            return StatusOf(error) is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound
+                or HttpStatusCode.RequestUriTooLong or HttpStatusCode.UnprocessableEntity;
+        }
+
+        return failure is CryptographicException;
+    }
+
+    /// <summary>A registry's error code is an HTTP status, optionally followed by two more digits.</summary>
+    private static HttpStatusCode StatusOf(RegistryException error) =>
+        (HttpStatusCode)(error.ErrorCode > 999 ? error.ErrorCode / 100 : error.ErrorCode);
+
+    private bool IsExpired(KeyBody dek, KeyName name)
+    {
+        if (name.ExpiryDays > 0 && dek.Ts is { } createdAtMs)
+        {
+            var ageMs = options.Time.GetUtcNow().ToUnixTimeMilliseconds() - createdAtMs;
+            return ageMs > name.ExpiryDays * TimeSpan.MillisecondsPerDay;
+        }
+
+        return false;
+    }
 
     private Task<KeyBody> CreateKekAsync(string path, KeyName name)
     {
@@ -86,14 +157,14 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         return CreateAsync(Keks, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
     }
 
-    /// <param name="path">Where to find the key of another writer that was first.</param>
-    private async Task<KeyBody> CreateAsync(string list, KeyBody key, string path)
+    /// <param name="path">Where to read the key if another writer has created it first.</param>
+    private async Task<KeyBody> CreateAsync(string collectionPath, KeyBody key, string path)
     {
         try
         {
-            return await connection.SendAsync(list, key, CancellationToken.None).ConfigureAwait(false);
+            return await connection.SendAsync(collectionPath, key, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (StatusOf(e) == 409)
+        catch (RegistryException e) when (StatusOf(e) == HttpStatusCode.Conflict)
         {
             return await FindAsync(path).ConfigureAwait(false)
                 ?? throw new FormatException($"The key '{key.Name ?? key.Subject}' is deleted. Undelete it, or delete it permanently.", e);

@@ -12,16 +12,7 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
     {
         // The root type has no nullability annotation, and its schema must not allow null.
         TreatNullObliviousAsNonNullable = true,
-        TransformSchemaNode = static (context, node) =>
-        {
-            if (context.TypeInfo is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } type && context.PropertyInfo?.CustomConverter is null
-                && Nullable.GetUnderlyingType(type.Type) is null)
-            {
-                ClrTypes.CheckKeepsData(type.Type, type.Properties.Count);
-            }
-
-            return Close(node);
-        },
+        TransformSchemaNode = CheckAndTransformNode,
     };
 
     private readonly JsonTypeInfo<T> _type;
@@ -32,8 +23,8 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         options ??= JsonSerializerOptions.Default;
         options.MakeReadOnly(populateMissingResolver: true);
         _type = (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
-        _schema = new ValueSchema(
-            schema ?? new SchemaDefinition(SchemaFormat.Json, Write(_type.GetJsonSchemaAsNode(Exporting))), typeof(T).Name).Replaced(schema);
+        var definition = schema ?? new SchemaDefinition(SchemaFormat.Json, Write(_type.GetJsonSchemaAsNode(Exporting)));
+        _schema = new ValueSchema(definition, typeof(T).Name).Replaced(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Json;
@@ -52,11 +43,28 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
     public override DataReader<T> CreateReader(ParsedSchema? writer) =>
         data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type) ?? throw new FormatException("The JSON is null.");
 
+    private static JsonNode CheckAndTransformNode(JsonSchemaExporterContext context, JsonNode node)
+    {
+        var type = context.TypeInfo;
+        var isWrittenAsProperties = type is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }
+            && context.PropertyInfo?.CustomConverter is null;
+        if (isWrittenAsProperties && Nullable.GetUnderlyingType(type.Type) is null)
+        {
+            ClrTypes.CheckKeepsData(type.Type, type.Properties.Count);
+        }
+
+        return Close(node);
+    }
+
     /// <summary>Forbids additional properties in an object. Only then do registries accept a later version that adds a property.</summary>
     private static JsonNode Close(JsonNode node)
     {
-        if (node is JsonObject schema && schema.ContainsKey("properties")
-            && !schema.ContainsKey("additionalProperties") && !schema.ContainsKey("anyOf"))
+        if (node is not JsonObject schema || !schema.ContainsKey("properties"))
+        {
+            return node;
+        }
+
+        if (!schema.ContainsKey("additionalProperties") && !schema.ContainsKey("anyOf"))
         {
             schema["additionalProperties"] = false;
         }

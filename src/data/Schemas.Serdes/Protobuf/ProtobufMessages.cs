@@ -16,7 +16,7 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
     public ProtobufMessages(SchemaDefinition? schema)
     {
         var message = new T().Descriptor;
-        _schema = SchemaOf(message.File, message, []).Replaced(schema);
+        _schema = CreateFileSchema(message.File, message, []).Replaced(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
@@ -29,24 +29,25 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
 
     public override DataReader<T> CreateReader(ParsedSchema? writer) => _parser.ParseFrom;
 
-    private static ValueSchema SchemaOf(FileDescriptor file, MessageDescriptor? message, Dictionary<string, ValueSchema> imports)
+    private static ValueSchema CreateFileSchema(
+        FileDescriptor file, MessageDescriptor? message, Dictionary<string, ValueSchema> imports)
     {
         var indexes = new Stack<int>();
-        for (var around = message; around is not null; around = around.ContainingType)
+        for (var enclosing = message; enclosing is not null; enclosing = enclosing.ContainingType)
         {
-            indexes.Push(around.Index);
+            indexes.Push(enclosing.Index);
         }
 
-        var needed = file.Dependencies.Where(import => !import.Name.StartsWith(KnownFiles, StringComparison.Ordinal)).ToList();
-        foreach (var import in needed.Where(import => !imports.ContainsKey(import.Name)))
+        var importsToRegister = file.Dependencies.Where(import => !import.Name.StartsWith(KnownFiles, StringComparison.Ordinal)).ToList();
+        foreach (var import in importsToRegister.Where(import => !imports.ContainsKey(import.Name)))
         {
-            imports[import.Name] = SchemaOf(import, message: null, imports);
+            imports[import.Name] = CreateFileSchema(import, message: null, imports);
         }
 
-        return new ValueSchema(
-            new SchemaDefinition(SchemaFormat.Protobuf, file.SerializedData.ToBase64()), message?.FullName ?? file.Name, [.. indexes])
+        var definition = new SchemaDefinition(SchemaFormat.Protobuf, file.SerializedData.ToBase64());
+        return new ValueSchema(definition, message?.FullName ?? file.Name, [.. indexes])
         {
-            Imports = [.. needed.Select(import => imports[import.Name])],
+            Imports = [.. importsToRegister.Select(import => imports[import.Name])],
         };
     }
 }

@@ -6,6 +6,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 {
     private const int MaxReferences = 1000;
     private const int InvalidSchema = 42201;
+    private const string ContextMarker = ":.";
 
     private readonly RegistryConnection _connection;
     private readonly SharedResults<(string Context, int Id), RegisteredSchema> _byId;
@@ -30,7 +31,8 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         _byVersion = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _evenDeleted = new(options.Time);
         _references = new(options.Time);
-        _latest = new(options.Time, options.RevalidateAfter is null ? options.LatestMaxAge : null, options.RevalidateAfter);
+        TimeSpan? latestMaxAge = options.RevalidateAfter is null ? options.LatestMaxAge : null;
+        _latest = new(options.Time, latestMaxAge, options.RevalidateAfter);
         _byMetadata = new(options.Time, options.LatestMaxAge);
         Keys = new KeyCache(new KeyRegistry(_connection, options), options);
     }
@@ -40,48 +42,37 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     /// <summary>Gets the schema with an id, and caches it.</summary>
     /// <inheritdoc/>
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => _byId.GetAsync(
-        (ContextOf(subject), id),
-        async key => await ReadAsync(
-            await RequestAsync($"/schemas/ids/{key.Id}{(key.Context.Length > 0 ? $"?subject={Encode(key.Context)}" : "")}").ConfigureAwait(false),
-            key.Context, key.Id).ConfigureAwait(false),
-        cancellation);
+    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+        _byId.GetAsync((ContextOf(subject), id), key => FetchByIdAsync(key.Context, key.Id), cancellation);
 
     /// <summary>Gets the schema with a GUID, and caches it.</summary>
     /// <inheritdoc/>
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => _byGuid.GetAsync(
-        guid,
-        async guid => (await ReadAsync(
-            await RequestAsync($"/schemas/guids/{guid}").ConfigureAwait(false), context: "", id: 0).ConfigureAwait(false)) with
-        {
-            Guid = guid
-        },
-        cancellation);
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+        _byGuid.GetAsync(guid, FetchByGuidAsync, cancellation);
 
     /// <summary>Gets a version of a subject. The newest is cached for <see cref="SchemaRegistryOptions.LatestMaxAge"/>.</summary>
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetVersionAsync(
-        string subject, int? version = null, CancellationToken cancellation = default) => version is { } number
-        ? _byVersion.GetAsync(
-            (subject, number),
-            async key => await ReadAsync(await RequestAsync(PathOf(key.Subject, $"{key.Version}")).ConfigureAwait(false), ContextOf(key.Subject))
-                .ConfigureAwait(false),
-            cancellation)
-        : _latest.GetAsync(
-            subject,
-            async subject => await ReadAsync(await RequestAsync(PathOf(subject, "latest")).ConfigureAwait(false), ContextOf(subject))
-                .ConfigureAwait(false),
-            cancellation);
+        string subject, int? version = null, CancellationToken cancellation = default)
+    {
+        if (version is not { } number)
+        {
+            return _latest.GetAsync(subject, key => FetchVersionAsync(key, "latest"), cancellation);
+        }
+
+        return _byVersion.GetAsync(
+            (subject, number), key => FetchVersionAsync(key.Subject, $"{key.Version}"), cancellation);
+    }
 
     /// <summary>Gets the newest version with these properties, and caches it for <see cref="SchemaRegistryOptions.LatestMaxAge"/>.</summary>
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetLatestWithMetadataAsync(
-        string subject, IReadOnlyDictionary<string, string> properties, CancellationToken cancellation = default) => _byMetadata.GetAsync(
-        (subject, string.Join('&', properties.Select(property => $"key={Encode(property.Key)}&value={Encode(property.Value)}"))),
-        async key => await ReadAsync(
-            await RequestAsync($"/subjects/{Encode(key.Subject)}/metadata?{key.Query}").ConfigureAwait(false), ContextOf(key.Subject))
-            .ConfigureAwait(false),
-        cancellation);
+        string subject, IReadOnlyDictionary<string, string> properties, CancellationToken cancellation = default)
+    {
+        var parameters = properties.Select(property => $"key={Encode(property.Key)}&value={Encode(property.Value)}");
+        var query = string.Join('&', parameters);
+        return _byMetadata.GetAsync((subject, query), key => FetchByMetadataAsync(key.Subject, key.Query), cancellation);
+    }
 
     /// <inheritdoc/>
     public async ValueTask<RegisteredSchema> FindAsync(
@@ -99,22 +90,20 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         var response = await _connection.SendAsync($"/subjects/{Encode(subject)}/versions{Normalized(normalize)}", RequestOf(schema), cancellation)
             .ConfigureAwait(false);
         // Older registries return only the id.
-        var whole = response with
+        var completeResponse = response with
         {
             Subject = subject,
             Schema = response.Schema ?? schema.Text,
             SchemaType = response.Schema is null ? NameOf(schema.Format) : response.SchemaType,
             References = response.References ?? schema.References
         };
-        return await ReadAsync(whole, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
+        return await ReadAsync(completeResponse, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Gets a version even if it was soft-deleted, because data that was written with it may still exist.</summary>
     internal ValueTask<RegisteredSchema> GetEvenDeletedAsync(string subject, int version) => _evenDeleted.GetAsync(
         (subject, version),
-        async key => await ReadAsync(
-            await RequestAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")).ConfigureAwait(false), ContextOf(key.Subject))
-                .ConfigureAwait(false),
+        key => FetchVersionAsync(key.Subject, $"{key.Version}?deleted=true"),
         CancellationToken.None);
 
     /// <summary>Gets the settings that apply to a subject: its own, or else those of the whole registry.</summary>
@@ -123,24 +112,54 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     /// <summary>Closes the connections. Not needed if the client lives as long as the application.</summary>
     public void Dispose() => _connection.Dispose();
 
+    private async Task<RegisteredSchema> FetchByIdAsync(string context, int id)
+    {
+        var query = context.Length > 0 ? $"?subject={Encode(context)}" : "";
+        var response = await RequestAsync($"/schemas/ids/{id}{query}").ConfigureAwait(false);
+        return await ReadAsync(response, context, id).ConfigureAwait(false);
+    }
+
+    private async Task<RegisteredSchema> FetchByGuidAsync(Guid guid)
+    {
+        var response = await RequestAsync($"/schemas/guids/{guid}").ConfigureAwait(false);
+        var schema = await ReadAsync(response, context: "", id: 0).ConfigureAwait(false);
+        return schema with { Guid = guid };
+    }
+
+    private async Task<RegisteredSchema> FetchVersionAsync(string subject, string version)
+    {
+        var response = await RequestAsync(PathOf(subject, version)).ConfigureAwait(false);
+        return await ReadAsync(response, ContextOf(subject)).ConfigureAwait(false);
+    }
+
+    private async Task<RegisteredSchema> FetchByMetadataAsync(string subject, string query)
+    {
+        var response = await RequestAsync($"/subjects/{Encode(subject)}/metadata?{query}").ConfigureAwait(false);
+        return await ReadAsync(response, ContextOf(subject)).ConfigureAwait(false);
+    }
+
     // Several callers may wait for the same request, so none of them can cancel it. The request has its own timeout.
     private Task<SchemaResponse> RequestAsync(string path) => _connection.SendAsync(path, body: null, CancellationToken.None);
 
     /// <param name="id">The schema id to use if the response does not include one.</param>
     private async Task<RegisteredSchema> ReadAsync(SchemaResponse response, string context, int? id = null)
     {
-        if (response.Schema is not { } text || (response.Id ?? id) is not { } known || FormatOf(response.SchemaType) is not { } format)
+        if (FormatOf(response.SchemaType) is not { } format)
         {
-            throw new RegistryException(0, response.SchemaType is { } other && FormatOf(other) is null
-                ? $"The registry has a schema of the type {other}, which this client does not know."
-                : "The registry has responded without a schema or its id.");
+            throw new RegistryException(
+                0, $"The registry has a schema of the type {response.SchemaType}, which this client does not know.");
+        }
+
+        if (response.Schema is not { } text || (response.Id ?? id) is not { } schemaId)
+        {
+            throw new RegistryException(0, "The registry has responded without a schema or its id.");
         }
 
         var references = await LoadAsync(response.References, context).ConfigureAwait(false);
         try
         {
-            return new RegisteredSchema(
-                known, response.Guid, response.Subject, response.Version, ParsedSchema.Parse(format, text, references, isRegistered: true))
+            var schema = ParsedSchema.Parse(format, text, references, isRegistered: true);
+            return new RegisteredSchema(schemaId, response.Guid, response.Subject, response.Version, schema)
             {
                 Rules = SchemaRules.Of(response.Metadata, response.RuleSet),
                 Metadata = SchemaRules.OfMetadata(response.Metadata),
@@ -148,40 +167,46 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         }
         catch (InvalidSchemaException e)
         {
-            throw new RegistryException(InvalidSchema, $"The registry's schema {known} cannot be read: {e.Message}", e);
+            throw new RegistryException(InvalidSchema, $"The registry's schema {schemaId} cannot be read: {e.Message}", e);
         }
     }
 
     /// <summary>Loads the schemas that a schema refers to. Each is loaded once, even if several schemas refer to it.</summary>
     private async Task<IReadOnlyList<ReferencedSchema>> LoadAsync(IReadOnlyList<SchemaReference>? references, string context)
     {
+        if (references is null or [])
+        {
+            return [];
+        }
+
         var loaded = new Dictionary<(string, int), ReferencedSchema>();
         var path = new HashSet<(string, int)>();
-        return references is null or [] ? [] : await LoadLevelAsync(references).ConfigureAwait(false);
+        return await LoadLevelAsync(references).ConfigureAwait(false);
 
         async Task<IReadOnlyList<ReferencedSchema>> LoadLevelAsync(IReadOnlyList<SchemaReference> level)
         {
-            var found = new List<ReferencedSchema>(level.Count);
+            var schemas = new List<ReferencedSchema>(level.Count);
             foreach (var reference in level)
             {
-                found.Add(await LoadOneAsync(reference).ConfigureAwait(false));
+                schemas.Add(await LoadReferenceAsync(reference).ConfigureAwait(false));
             }
 
-            return found;
+            return schemas;
         }
 
-        async Task<ReferencedSchema> LoadOneAsync(SchemaReference reference)
+        async Task<ReferencedSchema> LoadReferenceAsync(SchemaReference reference)
         {
             // A subject name without a context belongs to the context of the schema that refers to it.
-            var key = (
-                Subject: reference.Subject.StartsWith(":.", StringComparison.Ordinal) ? reference.Subject : context + reference.Subject,
-                reference.Version);
-            if (loaded.TryGetValue(key, out var known))
+            var hasContext = reference.Subject.StartsWith(ContextMarker, StringComparison.Ordinal);
+            var qualifiedSubject = hasContext ? reference.Subject : context + reference.Subject;
+            var key = (Subject: qualifiedSubject, reference.Version);
+            if (loaded.TryGetValue(key, out var loadedSchema))
             {
-                return known with { Name = reference.Name };
+                return loadedSchema with { Name = reference.Name };
             }
 
-            if (!path.Add(key) || path.Count + loaded.Count > MaxReferences)
+            var isCircular = !path.Add(key);
+            if (isCircular || path.Count + loaded.Count > MaxReferences)
             {
                 throw new RegistryException(
                     InvalidSchema,
@@ -195,9 +220,11 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
                 .ConfigureAwait(false);
             var text = response.Schema ?? throw new RegistryException(
                 0, $"The registry has responded without the schema of version {reference.Version} of '{reference.Subject}'.");
-            var schema = new ReferencedSchema(reference.Name, text, await LoadLevelAsync(response.References ?? []).ConfigureAwait(false));
+            var nestedReferences = await LoadLevelAsync(response.References ?? []).ConfigureAwait(false);
+            var schema = new ReferencedSchema(reference.Name, text, nestedReferences);
             path.Remove(key);
-            return loaded[key] = schema;
+            loaded[key] = schema;
+            return schema;
         }
     }
 
@@ -211,10 +238,16 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     private static string Normalized(bool normalize) => normalize ? "?normalize=true" : "";
 
     /// <summary>The context prefix of a subject's name, such as <c>:.production:</c>; empty for the default context.</summary>
-    private static string ContextOf(string? subject) =>
-        subject is not null && subject.StartsWith(":.", StringComparison.Ordinal) && subject.IndexOf(':', 2) is > 2 and var end
-            ? subject[..(end + 1)]
-            : "";
+    private static string ContextOf(string? subject)
+    {
+        if (subject is null || !subject.StartsWith(ContextMarker, StringComparison.Ordinal))
+        {
+            return "";
+        }
+
+        var closingColon = subject.IndexOf(':', ContextMarker.Length);
+        return closingColon > ContextMarker.Length ? subject[..(closingColon + 1)] : "";
+    }
 
     private static string? NameOf(SchemaFormat format) => format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
 

@@ -7,6 +7,8 @@ namespace Milena.Schemas.Serdes;
 /// <remarks>A class rather than a record, so that <c>ToString</c> cannot put its secrets into a log.</remarks>
 public sealed class SchemaRegistryOptions
 {
+    private const string RequestTimeoutSetting = "schema.registry.request.timeout.ms";
+
     /// <summary>
     /// <c>user:password</c> (<c>basic.auth.user.info</c>). The credentials may also be part of a URL: <c>https://user:password@registry</c>.
     /// </summary>
@@ -61,26 +63,56 @@ public sealed class SchemaRegistryOptions
     /// <exception cref="FormatException">A value is not understood; the message names its setting.</exception>
     public static SchemaRegistryOptions From(Func<string, string?> setting)
     {
-        const string timeout = "request.timeout.ms";
-        string? Find(string name) =>
-            setting($"schema.registry.{name}") is { Length: > 0 } own ? own : setting(name) is { Length: > 0 } value ? value : null;
-        var source = Find("basic.auth.credentials.source")?.ToUpperInvariant();
-        var ms = setting($"schema.registry.{timeout}");
+        var credentialsSource = FindSetting(setting, "basic.auth.credentials.source")?.ToUpperInvariant();
+        var timeoutText = setting(RequestTimeoutSetting);
         return new SchemaRegistryOptions
         {
-            BasicAuth = source switch
-            {
-                null or "USER_INFO" => Find("basic.auth.user.info"),
-                "URL" => null,
-                "SASL_INHERIT" => SaslOptions.From(setting) is { Token: null } login
-                    ? $"{login.User}:{login.Password}"
-                    : throw new FormatException("basic.auth.credentials.source=SASL_INHERIT needs a SASL mechanism with a password."),
-                _ => throw new FormatException($"basic.auth.credentials.source is URL, USER_INFO or SASL_INHERIT, not '{source}'."),
-            },
-            BearerToken = Find("bearer.auth.token"),
-            RequestTimeout = ms is null ? new SchemaRegistryOptions().RequestTimeout
-                : int.TryParse(ms, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? TimeSpan.FromMilliseconds(number)
-                : throw new FormatException($"schema.registry.{timeout} is a number of milliseconds, not '{ms}'."),
+            BasicAuth = ReadBasicAuth(setting, credentialsSource),
+            BearerToken = FindSetting(setting, "bearer.auth.token"),
+            RequestTimeout = ParseRequestTimeout(timeoutText),
         };
+    }
+
+    private static string? FindSetting(Func<string, string?> setting, string name)
+    {
+        if (setting($"schema.registry.{name}") is { Length: > 0 } prefixedValue)
+        {
+            return prefixedValue;
+        }
+
+        return setting(name) is { Length: > 0 } value ? value : null;
+    }
+
+    private static string? ReadBasicAuth(Func<string, string?> setting, string? source) => source switch
+    {
+        null or "USER_INFO" => FindSetting(setting, "basic.auth.user.info"),
+        "URL" => null,
+        "SASL_INHERIT" => ReadSaslCredentials(setting),
+        _ => throw new FormatException($"basic.auth.credentials.source is URL, USER_INFO or SASL_INHERIT, not '{source}'."),
+    };
+
+    private static string ReadSaslCredentials(Func<string, string?> setting)
+    {
+        if (SaslOptions.From(setting) is not { Token: null } login)
+        {
+            throw new FormatException("basic.auth.credentials.source=SASL_INHERIT needs a SASL mechanism with a password.");
+        }
+
+        return $"{login.User}:{login.Password}";
+    }
+
+    private static TimeSpan ParseRequestTimeout(string? text)
+    {
+        if (text is null)
+        {
+            return new SchemaRegistryOptions().RequestTimeout;
+        }
+
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var timeoutMs) || timeoutMs <= 0)
+        {
+            throw new FormatException($"{RequestTimeoutSetting} is a number of milliseconds, not '{text}'.");
+        }
+
+        return TimeSpan.FromMilliseconds(timeoutMs);
     }
 }
