@@ -5,8 +5,8 @@ using Microsoft.Extensions.Options;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>The settings of the registry among the services, for <c>services.Configure&lt;MilenaRegistryOptions&gt;(…)</c>.</summary>
-/// <remarks>They begin as <c>AddMilenaSchemaRegistry</c> says. Changes come on top, and are checked when the host starts.</remarks>
+/// <summary>The settings of the injected registry client, for <c>services.Configure&lt;MilenaRegistryOptions&gt;(…)</c>.</summary>
+/// <remarks><c>AddMilenaSchemaRegistry</c> sets the initial values. Changes override them, and are validated when the host starts.</remarks>
 public sealed class MilenaRegistryOptions
 {
     /// <summary>The URLs of the registry's servers, separated by commas.</summary>
@@ -22,7 +22,7 @@ public sealed class MilenaRegistryOptions
     public SchemaSerdeOptions Serdes { get; set; } = new();
 }
 
-/// <summary>Puts a schema registry's client among the services of an application.</summary>
+/// <summary>Registers a schema registry's client for dependency injection.</summary>
 /// <remarks>
 /// Services ask for an <see cref="ISchemaRegistry"/>. The clients of <c>AddMilenaClient</c> and their hosted consumers and topologies then write and
 /// read the application's own types with schemas, unless a call names a serde.
@@ -37,8 +37,16 @@ public static class RegistryServices
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static IServiceCollection AddMilenaSchemaRegistry(
-        this IServiceCollection services, string urls = "http://localhost:8081", SchemaFormat format = SchemaFormat.Avro) =>
-        Add(services, options => (options.Urls, options.Format) = (urls, format), nameof(MilenaRegistryOptions.Urls));
+        this IServiceCollection services, string urls = "http://localhost:8081", SchemaFormat format = SchemaFormat.Avro)
+    {
+        return AddRegistryServices(services, ApplyArguments, nameof(MilenaRegistryOptions.Urls));
+
+        void ApplyArguments(MilenaRegistryOptions options)
+        {
+            options.Urls = urls;
+            options.Format = format;
+        }
+    }
 
     /// <summary>Adds the registry from a configuration section with the properties of <see cref="MilenaRegistryOptions"/>, by name.</summary>
     /// <remarks>
@@ -49,9 +57,9 @@ public static class RegistryServices
     public static IServiceCollection AddMilenaSchemaRegistry(this IServiceCollection services, IConfiguration section)
     {
         var path = (section as IConfigurationSection)?.Path;
-        return Add(services, Bind, $"{path}:{nameof(MilenaRegistryOptions.Urls)}".TrimStart(':'));
+        return AddRegistryServices(services, BindSection, $"{path}:{nameof(MilenaRegistryOptions.Urls)}".TrimStart(':'));
 
-        void Bind(MilenaRegistryOptions options)
+        void BindSection(MilenaRegistryOptions options)
         {
             try
             {
@@ -72,22 +80,26 @@ public static class RegistryServices
 
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    private static IServiceCollection Add(IServiceCollection services, Action<MilenaRegistryOptions> read, string urlsKey)
+    private static IServiceCollection AddRegistryServices(IServiceCollection services, Action<MilenaRegistryOptions> configure, string urlsKey)
     {
-        // Insert it before the application's own Configure calls, so that they come on top. Of several registries, the last one counts.
-        if (services.FirstOrDefault(service => !service.IsKeyedService && service.ImplementationInstance is Beginning) is { } earlier)
+        // If several registries are added, the last one counts.
+        var earlierSetup = services.FirstOrDefault(
+            service => !service.IsKeyedService && service.ImplementationInstance is InitialSetup);
+        if (earlierSetup is not null)
         {
-            services.Remove(earlier);
+            services.Remove(earlierSetup);
         }
 
-        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaRegistryOptions>>(new Beginning(read)));
-        services.AddOptions<MilenaRegistryOptions>().Validate(Check).ValidateOnStart();
+        // The setup runs before the application's own Configure calls, so that they override it.
+        var setup = new InitialSetup(configure);
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaRegistryOptions>>(setup));
+        services.AddOptions<MilenaRegistryOptions>().Validate(ValidateUrls).ValidateOnStart();
         return services
             .AddSingleton<ISchemaRegistry>(static provider => new SchemaRegistryClient(OptionsIn(provider).Urls, OptionsIn(provider).Client))
             .AddSingleton(static provider =>
                 provider.GetRequiredService<ISchemaRegistry>().AllTypes(OptionsIn(provider).Format, OptionsIn(provider).Serdes));
 
-        bool Check(MilenaRegistryOptions options)
+        bool ValidateUrls(MilenaRegistryOptions options)
         {
             try
             {
@@ -105,5 +117,6 @@ public static class RegistryServices
 
     private static OptionsValidationException Wrong(string message) => new(Options.DefaultName, typeof(MilenaRegistryOptions), [message]);
 
-    private sealed class Beginning(Action<MilenaRegistryOptions> read) : ConfigureOptions<MilenaRegistryOptions>(read);
+    private sealed class InitialSetup(Action<MilenaRegistryOptions> configure)
+        : ConfigureOptions<MilenaRegistryOptions>(configure);
 }

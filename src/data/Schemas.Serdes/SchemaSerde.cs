@@ -10,6 +10,9 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Writes the id of a schema before the data or into a header. When reading, looks up the schema by that id.</summary>
 internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options) : IRecordSerde<T>
 {
+    private const byte IdMagicByte = 0;
+
+    /// <summary>The magic byte and a big-endian 32-bit schema id.</summary>
     private const int IdBytes = 5;
 
     private readonly ConcurrentDictionary<(string Topic, bool IsKey, ValueSchema Schema), Target> _targets = new();
@@ -50,18 +53,23 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             target.Renewal = RenewAsync(target);
         }
 
-        return target.Rules is { Keys.Count: > 0 } || target.Next is not null
-            ? PrepareKeysAsync(target, value, part, cancellation)
-            : ValueTask.CompletedTask;
+        if (target.Rules is { Keys.Count: > 0 } || target.Next is not null)
+        {
+            return PrepareKeysAsync(target, value, part, cancellation);
+        }
+
+        return ValueTask.CompletedTask;
     }
 
     private async ValueTask PrepareFirstAsync(T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
     {
-        var first = await _resolving.GetAsync((part.Topic, part.IsKey, schema), ResolveAsync, cancellation).ConfigureAwait(false);
-        await PrepareKeysAsync(_targets.GetOrAdd((part.Topic, part.IsKey, schema), first), value, part, cancellation).ConfigureAwait(false);
+        var key = (part.Topic, part.IsKey, schema);
+        var resolved = await _resolving.GetAsync(key, ResolveAsync, cancellation).ConfigureAwait(false);
+        var target = _targets.GetOrAdd(key, resolved);
+        await PrepareKeysAsync(target, value, part, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Fetches the keys for a value. A newer version that encrypts takes over here, when its keys are there.</summary>
+    /// <summary>Fetches the keys for a value. A newer version that encrypts is activated once its keys are cached.</summary>
     private async ValueTask PrepareKeysAsync(Target current, T value, RecordPart part, CancellationToken cancellation)
     {
         var target = current.Next ?? current;
@@ -77,7 +85,11 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
-    private void Use(Target target) => _targets[(target.Topic, target.IsKey, target.Schema)] = _lastTarget = target;
+    private void Use(Target target)
+    {
+        _lastTarget = target;
+        _targets[(target.Topic, target.IsKey, target.Schema)] = target;
+    }
 
     /// <exception cref="FormatException">The data does not pass the checks that the options ask for.</exception>
     private ReadOnlyMemory<byte> Serialize(Target target, T value)
@@ -98,8 +110,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     {
         if (!schema.IsData(data))
         {
-            using var nowhere = new Utf8JsonWriter(Stream.Null);
-            schema.CreateJsonCodec().Read(data, nowhere);
+            // The quick check gives no reason. A full read throws an error that names the location.
+            using var discardingWriter = new Utf8JsonWriter(Stream.Null);
+            schema.CreateJsonCodec().Read(data, discardingWriter);
         }
     }
 
@@ -126,7 +139,11 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         else
         {
             var data = Serialize(target, value);
-            data = target.Rules is null ? data : _rules.RunOnWritten(target.Rules, data, target.MessageIndexes, part, target.Subject);
+            if (target.Rules is not null)
+            {
+                data = _rules.RunOnWritten(target.Rules, data, target.MessageIndexes, part, target.Subject);
+            }
+
             destination.Write(data.Span);
         }
     }
@@ -167,16 +184,21 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         await PrepareKeysAsync(_sources[key], bytes, part, cancellation).ConfigureAwait(false);
     }
 
-    private ValueTask PrepareKeysAsync(Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation) =>
-        source.Rules is { Keys.Count: > 0 } rules && TryReadFrame(bytes, part, out var frame, out var length)
-            ? _rules.PrepareToReadAsync(rules, bytes[length..].ToArray(), frame.MessageIndexes, part, cancellation)
-            : ValueTask.CompletedTask;
+    private ValueTask PrepareKeysAsync(Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation)
+    {
+        if (source.Rules is { Keys.Count: > 0 } rules && TryReadFrame(bytes, part, out var frame, out var length))
+        {
+            return _rules.PrepareToReadAsync(rules, bytes[length..].ToArray(), frame.MessageIndexes, part, cancellation);
+        }
+
+        return ValueTask.CompletedTask;
+    }
 
     public T Read(ReadOnlySpan<byte> bytes, RecordPart part)
     {
         if (FindLast(bytes, part) is { } last)
         {
-            return Read(last, bytes, IdBytes, messageIndexes: null, part);
+            return RunRulesAndRead(last, bytes, IdBytes, messageIndexes: null, part);
         }
 
         if (!TryReadFrame(bytes, part, out var frame, out var length))
@@ -199,26 +221,63 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             _lastSource = source;
         }
 
-        return Read(source, bytes, length, frame.MessageIndexes, part);
+        return RunRulesAndRead(source, bytes, length, frame.MessageIndexes, part);
     }
 
-    private T Read(Source source, ReadOnlySpan<byte> bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part) => source.Rules is null
-        ? source.Read(bytes[start..])
-        : source.Read(_rules.RunOnRead(source.Rules, bytes.ToArray(), start, messageIndexes, part).Span);
+    private T RunRulesAndRead(
+        Source source, ReadOnlySpan<byte> bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
+    {
+        if (source.Rules is null)
+        {
+            return source.Read(bytes[start..]);
+        }
+
+        var data = _rules.RunOnRead(source.Rules, bytes.ToArray(), start, messageIndexes, part);
+        return source.Read(data.Span);
+    }
 
     /// <summary>With migration, the key includes the topic, because the reader's version depends on the topic's subject.</summary>
-    private SourceKey KeyOf(SchemaFrame frame, in RecordPart part) =>
-        new(frame.Id, frame.Guid, _migrates ? part.Topic : null, _migrates && part.IsKey);
+    private SourceKey KeyOf(SchemaFrame frame, in RecordPart part)
+    {
+        if (_migrates)
+        {
+            return new SourceKey(frame.Id, frame.Guid, part.Topic, part.IsKey);
+        }
+
+        return new SourceKey(frame.Id, frame.Guid, Topic: null, IsKey: false);
+    }
 
     /// <summary>Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.</summary>
     /// <remarks>The field is read only once, because consumers on other threads may replace it at any time.</remarks>
-    private Source? FindLast(ReadOnlySpan<byte> bytes, in RecordPart part) =>
-        _lastSource is { Key.Id: { } id } last && bytes.Length >= IdBytes && bytes[0] == 0
-        && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id && HeaderOf(part) is null
-        && (!_migrates || (last.Key.Topic == part.Topic && last.Key.IsKey == part.IsKey)) ? last : null;
+    private Source? FindLast(ReadOnlySpan<byte> bytes, in RecordPart part)
+    {
+        if (_lastSource is not { Key.Id: { } id } last || !HasIdPrefix(bytes, id) || HeaderOf(part) is not null)
+        {
+            return null;
+        }
 
-    private static byte[]? HeaderOf(in RecordPart part) =>
-        part.Headers.Count == 0 ? null : part.FindHeader(part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
+        if (!_migrates)
+        {
+            return last;
+        }
+
+        var hasSameSubject = last.Key.Topic == part.Topic && last.Key.IsKey == part.IsKey;
+        return hasSameSubject ? last : null;
+    }
+
+    private static bool HasIdPrefix(ReadOnlySpan<byte> bytes, int id) =>
+        bytes.Length >= IdBytes && bytes[0] == IdMagicByte && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id;
+
+    private static byte[]? HeaderOf(in RecordPart part)
+    {
+        if (part.Headers.Count == 0)
+        {
+            return null;
+        }
+
+        var name = part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
+        return part.FindHeader(name);
+    }
 
     /// <param name="length">The number of bytes before the data.</param>
     private bool TryReadFrame(
@@ -235,21 +294,25 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     private Target? Find(in RecordPart part, ValueSchema schema)
     {
-        if (_lastTarget is { } last && ReferenceEquals(last.Schema, schema) && last.IsKey == part.IsKey && last.Topic == part.Topic)
+        if (_lastTarget is { } last && last.IsFor(part, schema))
         {
             return last;
         }
 
-        return _targets.TryGetValue((part.Topic, part.IsKey, schema), out var target) ? _lastTarget = target : null;
+        if (!_targets.TryGetValue((part.Topic, part.IsKey, schema), out var target))
+        {
+            return null;
+        }
+
+        _lastTarget = target;
+        return target;
     }
 
     private async Task<Target> ResolveAsync((string Topic, bool IsKey, ValueSchema Schema) key)
     {
         var (topic, isKey, schema) = key;
         var subject = options.Subject(topic, isKey, schema.Name);
-        var registered = options.SchemaId is { } id ? await registry.GetAsync(id, subject).ConfigureAwait(false)
-            : _follows ? await GetLatestAsync(subject).ConfigureAwait(false)
-            : await RegisterAsync(subject, schema).ConfigureAwait(false);
+        var registered = await GetWriterSchemaAsync(subject, schema).ConfigureAwait(false);
         if (registered.Schema.Format != format.Format)
         {
             throw new InvalidSchemaException(
@@ -257,29 +320,69 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
 
         await CheckAsync(subject, schema, registered).ConfigureAwait(false);
-        // The registered file may list its messages in another order than the file that the type was generated from.
-        var messageIndexes = registered.Schema is ProtobufSchema file && options.Schema is null && schema.Name is { } name
-            ? file.IndexesOf(name) ?? schema.MessageIndexes
-            : schema.MessageIndexes;
-        // A header carries the schema's GUID if the registry returned one, otherwise the id.
+        var messageIndexes = GetMessageIndexes(schema, registered);
         var frame = new ArrayBufferWriter<byte>();
-        (options.IdInHeader && registered.Guid is { } guid
-            ? SchemaFrame.OfGuid(guid, messageIndexes)
-            : SchemaFrame.OfId(registered.Id, messageIndexes)).Write(frame);
-        return new Target(topic, isKey, schema, subject, registered, frame.WrittenSpan.ToArray(), format.CreateWriter(registered.Schema))
+        CreateFrame(registered, messageIndexes).Write(frame);
+        var writer = format.CreateWriter(registered.Schema);
+        var rules = options.RunRules ? DataRules.Of(registered, RuleMode.Write) : null;
+        var fieldRules = options.CheckFieldRules ? new FieldRules(registered.Schema, messageIndexes) : null;
+        return new Target(topic, isKey, schema, subject, registered, frame.WrittenSpan.ToArray(), writer)
         {
             MessageIndexes = messageIndexes,
-            Rules = options.RunRules ? DataRules.Of(registered, RuleMode.Write) : null,
-            FieldRules = options.CheckFieldRules ? new FieldRules(registered.Schema, messageIndexes) : null,
+            Rules = rules,
+            FieldRules = fieldRules,
         };
     }
 
-    private ValueTask<RegisteredSchema> GetLatestAsync(string subject) => options.UseLatestWithMetadata is { } properties
-        ? registry.GetLatestWithMetadataAsync(subject, properties)
-        : registry.GetVersionAsync(subject);
+    private async Task<RegisteredSchema> GetWriterSchemaAsync(string subject, ValueSchema schema)
+    {
+        if (options.SchemaId is { } id)
+        {
+            return await registry.GetAsync(id, subject).ConfigureAwait(false);
+        }
+
+        if (_follows)
+        {
+            return await GetLatestAsync(subject).ConfigureAwait(false);
+        }
+
+        return await RegisterAsync(subject, schema).ConfigureAwait(false);
+    }
+
+    private IReadOnlyList<int> GetMessageIndexes(ValueSchema schema, RegisteredSchema registered)
+    {
+        // The registered file may list its messages in another order than the file that the type was generated from.
+        if (registered.Schema is ProtobufSchema file && options.Schema is null && schema.Name is { } name)
+        {
+            return file.IndexesOf(name) ?? schema.MessageIndexes;
+        }
+
+        return schema.MessageIndexes;
+    }
+
+    private SchemaFrame CreateFrame(RegisteredSchema registered, IReadOnlyList<int> messageIndexes)
+    {
+        // A header carries the schema's GUID if the registry returned one, otherwise the id.
+        if (options.IdInHeader && registered.Guid is { } guid)
+        {
+            return SchemaFrame.OfGuid(guid, messageIndexes);
+        }
+
+        return SchemaFrame.OfId(registered.Id, messageIndexes);
+    }
+
+    private ValueTask<RegisteredSchema> GetLatestAsync(string subject)
+    {
+        if (options.UseLatestWithMetadata is { } properties)
+        {
+            return registry.GetLatestWithMetadataAsync(subject, properties);
+        }
+
+        return registry.GetVersionAsync(subject);
+    }
 
     /// <exception cref="InvalidSchemaException">The serializer must not write values of its own schema with the registered one.</exception>
-    private async Task CheckAsync(string subject, ValueSchema own, RegisteredSchema registered)
+    private async Task CheckAsync(string subject, ValueSchema ownSchema, RegisteredSchema registered)
     {
         if (!options.RunRules && registered.Rules is { Encrypts: true })
         {
@@ -287,29 +390,38 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 $"The schema {registered.Id} of '{subject}' encrypts data, which would be written in clear without {nameof(options.RunRules)}.");
         }
 
-        if (!_follows && options.SchemaId is null)
+        var writesOwnSchema = !_follows && options.SchemaId is null;
+        if (writesOwnSchema && !options.AutoRegister)
         {
-            await (options.AutoRegister ? Task.CompletedTask : DataRules.RequireEncryptionKeptAsync(registry, subject, registered))
-                .ConfigureAwait(false);
-        }
-        else if (options.StrictCompatibility)
-        {
-            var references = own.Imports.Select(Imported).ToList();
-            foreach (var reference in own.Definition.References)
-            {
-                var other = await registry.GetVersionAsync(reference.Subject, reference.Version).ConfigureAwait(false);
-                references.Add(new ReferencedSchema(reference.Name, other.Schema.TextAs("resolved"), []));
-            }
-
-            if (registered.Schema.FindProblemsReading(ParsedSchema.Parse(format.Format, own.Definition.Text, references)) is [_, ..] problems)
-            {
-                throw new InvalidSchemaException(
-                    $"The schema {registered.Id} of '{subject}' cannot read data of the serializer's own schema: {string.Join(", ", problems)}");
-            }
+            await DataRules.RequireEncryptionKeptAsync(registry, subject, registered).ConfigureAwait(false);
         }
 
-        static ReferencedSchema Imported(ValueSchema import) => new(import.Name!, import.Definition.Text, [.. import.Imports.Select(Imported)]);
+        if (!writesOwnSchema && options.StrictCompatibility)
+        {
+            await CheckStrictCompatibilityAsync(subject, ownSchema, registered).ConfigureAwait(false);
+        }
     }
+
+    private async Task CheckStrictCompatibilityAsync(string subject, ValueSchema ownSchema, RegisteredSchema registered)
+    {
+        var references = ownSchema.Imports.Select(ToReferencedSchema).ToList();
+        foreach (var reference in ownSchema.Definition.References)
+        {
+            var referenced = await registry.GetVersionAsync(reference.Subject, reference.Version).ConfigureAwait(false);
+            references.Add(new ReferencedSchema(reference.Name, referenced.Schema.TextAs("resolved"), []));
+        }
+
+        var writer = ParsedSchema.Parse(format.Format, ownSchema.Definition.Text, references);
+        var problems = registered.Schema.FindProblemsReading(writer);
+        if (problems.Count > 0)
+        {
+            throw new InvalidSchemaException(
+                $"The schema {registered.Id} of '{subject}' cannot read data of the serializer's own schema: {string.Join(", ", problems)}");
+        }
+    }
+
+    private static ReferencedSchema ToReferencedSchema(ValueSchema import) =>
+        new(import.Name!, import.Definition.Text, [.. import.Imports.Select(ToReferencedSchema)]);
 
     /// <summary>Switches the target to a newer schema version, if there is one.</summary>
     private async Task RenewAsync(Target target)
@@ -350,15 +462,23 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             var name = import.Name!;
             var registered = await RegisterAsync(name, import).ConfigureAwait(false);
             // Only newer registries return the version in the response to a registration.
-            var version = registered.Version ?? (await registry.FindAsync(name, import.Definition, options.Normalize).ConfigureAwait(false)).Version;
-            references.Add(new SchemaReference(
-                name, name, version ?? throw new RegistryException(0, $"The registry does not tell the version of '{name}'.")));
+            if (registered.Version is null)
+            {
+                registered = await registry.FindAsync(name, import.Definition, options.Normalize).ConfigureAwait(false);
+            }
+
+            var version = registered.Version
+                ?? throw new RegistryException(0, $"The registry does not tell the version of '{name}'.");
+            references.Add(new SchemaReference(name, name, version));
         }
 
         var definition = schema.Definition with { References = references };
-        return options.AutoRegister
-            ? await registry.RegisterAsync(subject, definition, options.Normalize).ConfigureAwait(false)
-            : await registry.FindAsync(subject, definition, options.Normalize).ConfigureAwait(false);
+        if (options.AutoRegister)
+        {
+            return await registry.RegisterAsync(subject, definition, options.Normalize).ConfigureAwait(false);
+        }
+
+        return await registry.FindAsync(subject, definition, options.Normalize).ConfigureAwait(false);
     }
 
     private async Task LoadAsync(SourceKey key, CancellationToken cancellation)
@@ -366,22 +486,21 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         Source source;
         try
         {
-            var registered = key.Id is { } known
-                ? await registry.GetAsync(known, cancellation: cancellation).ConfigureAwait(false)
-                : await registry.GetAsync(key.Guid!.Value, cancellation).ConfigureAwait(false);
-            source = registered.Schema.Format == format.Format
-                ? await MakeSourceAsync(key, registered).ConfigureAwait(false)
-                : Source.Unreadable(key, $"It was written as {registered.Schema.Format}, and is read as {format.Format}.");
+            var registered = await GetSchemaByIdOrGuidAsync(key, cancellation).ConfigureAwait(false);
+            source = await MakeSourceAsync(key, registered).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 42300
-            || (!format.NeedsWritersSchema && _sources.TryGetValue(key, out var before) && before is { IsKnown: false, IsReadable: true }))
+        catch (RegistryException e) when (IsMissingOrInvalidSchema(e) || WasReadWithoutSchema(key))
         {
-            // Cache the result: the registry will hardly give another response for the next record. Also, data that was already read without its
-            // schema
-            // is still read that way while the registry is down.
-            source = format.NeedsWritersSchema || _validates
-                ? Source.Unreadable(key, e.Message, e)
-                : new Source(key, _anyReader.Value, isKnown: false);
+            // Cache the result: the registry will hardly give another response for the next record. Also, data that was
+            // already read without its schema is still read that way while the registry is down.
+            if (format.NeedsWritersSchema || _validates)
+            {
+                source = Source.Unreadable(key, e.Message, e);
+            }
+            else
+            {
+                source = new Source(key, _anyReader.Value, isKnown: false);
+            }
         }
         catch (InvalidSchemaException e)
         {
@@ -395,8 +514,31 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
+    private ValueTask<RegisteredSchema> GetSchemaByIdOrGuidAsync(SourceKey key, CancellationToken cancellation)
+    {
+        if (key.Id is { } id)
+        {
+            return registry.GetAsync(id, cancellation: cancellation);
+        }
+
+        return registry.GetAsync(key.Guid!.Value, cancellation);
+    }
+
+    /// <summary>The error codes of the HTTP statuses 404 to 422.</summary>
+    private static bool IsMissingOrInvalidSchema(RegistryException error) => error.ErrorCode is >= 40400 and < 42300;
+
+    private bool WasReadWithoutSchema(SourceKey key) =>
+        !format.NeedsWritersSchema
+        && _sources.TryGetValue(key, out var previous)
+        && previous is { IsKnown: false, IsReadable: true };
+
     private async Task<Source> MakeSourceAsync(SourceKey key, RegisteredSchema writer)
     {
+        if (writer.Schema.Format != format.Format)
+        {
+            return Source.Unreadable(key, $"It was written as {writer.Schema.Format}, and is read as {format.Format}.");
+        }
+
         if (!options.RunRules)
         {
             return new Source(key, ReaderOf(writer));
@@ -407,23 +549,41 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             return new Source(key, ReaderOf(writer)) { Rules = ReadingRules.Of([writer]) };
         }
 
-        var versions = SubjectOf(key, writer) is { } subject
-            ? await VersionsBetween.FindAsync(registry, subject, writer, await ReaderIdAsync(subject).ConfigureAwait(false)).ConfigureAwait(false)
-            : [writer];
+        IReadOnlyList<RegisteredSchema> versions = [writer];
+        if (SubjectOf(key, writer) is { } subject)
+        {
+            var readerId = await ReaderIdAsync(subject).ConfigureAwait(false);
+            versions = await VersionsBetween.FindAsync(registry, subject, writer, readerId).ConfigureAwait(false);
+        }
+
         var rules = ReadingRules.Of(versions);
-        return new Source(key, ReaderOf(rules?.Migration is null ? writer : versions[^1]))
+        var readerVersion = versions[^1];
+        var schemaAfterRules = rules?.Migration is null ? writer : readerVersion;
+        var followsNewest = options.SchemaId is null && readerVersion.Subject is not null;
+        return new Source(key, ReaderOf(schemaAfterRules))
         {
             Rules = rules,
-            Newest = options.SchemaId is null && versions[^1].Subject is not null ? versions[^1] : null,
+            Newest = followsNewest ? readerVersion : null,
         };
     }
 
     /// <returns>Null for the newest version.</returns>
     private async Task<int?> ReaderIdAsync(string subject)
     {
+        if (options.SchemaId is { } id)
+        {
+            return id;
+        }
+
+        if (options.UseLatestWithMetadata is null)
+        {
+            return null;
+        }
+
         try
         {
-            return options.SchemaId ?? (options.UseLatestWithMetadata is null ? null : (await GetLatestAsync(subject).ConfigureAwait(false)).Id);
+            var latest = await GetLatestAsync(subject).ConfigureAwait(false);
+            return latest.Id;
         }
         catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
         {
@@ -446,9 +606,14 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     private DataReader<T> ReaderOf(RegisteredSchema schema)
     {
-        return format.NeedsWritersSchema ? format.CreateReader(schema.Schema) : _validates ? ReadValid : _anyReader.Value;
+        if (format.NeedsWritersSchema)
+        {
+            return format.CreateReader(schema.Schema);
+        }
 
-        T ReadValid(ReadOnlySpan<byte> data)
+        return _validates ? ValidateAndRead : _anyReader.Value;
+
+        T ValidateAndRead(ReadOnlySpan<byte> data)
         {
             Validate(schema.Schema, data);
             return _anyReader.Value(data);
@@ -460,7 +625,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     {
         try
         {
-            if ((await GetLatestAsync(source.Newest!.Subject!).ConfigureAwait(false)).Id != source.Newest.Id)
+            var latest = await GetLatestAsync(source.Newest!.Subject!).ConfigureAwait(false);
+            if (latest.Id != source.Newest.Id)
             {
                 await LoadAsync(source.Key, CancellationToken.None).ConfigureAwait(false);
             }
@@ -489,6 +655,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         /// <summary>The latest check for a newer schema version.</summary>
         public Task Renewal { get; set; } = Task.CompletedTask;
+
+        public bool IsFor(in RecordPart part, ValueSchema schema) =>
+            ReferenceEquals(Schema, schema) && IsKey == part.IsKey && Topic == part.Topic;
     }
 
     /// <summary>Records with the same source key are read in the same way.</summary>

@@ -47,22 +47,27 @@ public static class SchemaSerdes
         new Source(registry, format, options);
 
     private static ISerde<T> Find<T>(
-        ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options, Func<SchemaSerdeOptions, DataFormat<T>> make)
+        ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options, Func<SchemaSerdeOptions, DataFormat<T>> createFormat)
     {
-        var made = Cache.GetOrCreateValue(registry);
-        if (made.TryGetValue((typeof(T), format, options), out var known))
+        var serdes = Cache.GetOrCreateValue(registry);
+        if (serdes.TryGetValue((typeof(T), format, options), out var cached))
         {
-            return (ISerde<T>)known;
+            return (ISerde<T>)cached;
         }
 
-        var set = options ?? new SchemaSerdeOptions();
-        if (set.Schema is { } schema && schema.Format != format)
+        var effectiveOptions = options ?? new SchemaSerdeOptions();
+        if (effectiveOptions.Schema is { } schema && schema.Format != format)
         {
             throw new ArgumentException($"The schema in the options is one of {schema.Format}, and the serializer writes {format}.", nameof(options));
         }
 
-        var serde = new SchemaSerde<T>(registry, make(set), set);
-        return made.Count < MaxCached ? (ISerde<T>)made.GetOrAdd((typeof(T), format, options), serde) : serde;
+        var serde = new SchemaSerde<T>(registry, createFormat(effectiveOptions), effectiveOptions);
+        if (serdes.Count >= MaxCached)
+        {
+            return serde;
+        }
+
+        return (ISerde<T>)serdes.GetOrAdd((typeof(T), format, options), serde);
     }
 
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -73,15 +78,21 @@ public static class SchemaSerdes
 
         public ISerde<T> For<T>() => (ISerde<T>)_serdes.GetOrAdd(typeof(T), static (_, source) => source.Make<T>(), this);
 
-        private object Make<T>() => typeof(T).IsAssignableTo(typeof(IMessage))
-            // The constraints of Protobuf<T> cannot be proven for this T.
-            ? typeof(SchemaSerdes).GetMethod(nameof(Protobuf))!.MakeGenericMethod(typeof(T))
-                .Invoke(null, BindingFlags.DoNotWrapExceptions, null, [registry, options], null)!
-            : format switch
+        private object Make<T>()
+        {
+            if (typeof(T).IsAssignableTo(typeof(IMessage)))
+            {
+                // Called by reflection, because the constraints of Protobuf<T> cannot be proven for this T.
+                var factory = typeof(SchemaSerdes).GetMethod(nameof(Protobuf))!.MakeGenericMethod(typeof(T));
+                return factory.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [registry, options], null)!;
+            }
+
+            return format switch
             {
                 SchemaFormat.Avro => registry.Avro<T>(options),
                 SchemaFormat.Json => registry.Json<T>(options),
                 _ => throw new NotSupportedException($"Protobuf needs a class that protoc has generated, and {typeof(T)} is none."),
             };
+        }
     }
 }

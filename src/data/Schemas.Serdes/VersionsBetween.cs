@@ -21,60 +21,87 @@ internal static class VersionsBetween
         // A schema that was looked up by GUID has no id, so compare the GUID too.
         bool IsWriter(RegisteredSchema version) => version.Id == writer.Id || (writer.Guid is { } guid && version.Guid == guid);
 
-        if (writer.Id == reader || await GetAsync(registry, subject, null).ConfigureAwait(false) is not { Version: { } newest } latest)
+        if (writer.Id == reader)
         {
             return [writer];
         }
 
-        var wanted = reader ?? latest.Id;
-        if (wanted == latest.Id && IsWriter(latest))
+        var latest = await GetAsync(registry, subject, version: null).ConfigureAwait(false);
+        if (latest is not { Version: { } latestVersion })
+        {
+            return [writer];
+        }
+
+        var readerId = reader ?? latest.Id;
+        if (readerId == latest.Id && IsWriter(latest))
         {
             return [latest];
         }
 
-        // Versions above the latest one may have been soft-deleted, and data written with them may still exist.
-        while (newest - latest.Version < MaxExamined && registry is SchemaRegistryClient
-            && await GetAsync(registry, subject, newest + 1).ConfigureAwait(false) is not null)
-        {
-            newest++;
-        }
-
+        var newest = await FindHighestVersionAsync(registry, subject, latestVersion).ConfigureAwait(false);
         var between = new List<RegisteredSchema>();
         for (var version = newest; version > 0 && version > newest - MaxExamined; version--)
         {
             // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and needs their migration rules.
-            if (await GetAsync(registry, subject, version).ConfigureAwait(false) is not { } found)
+            if (await GetAsync(registry, subject, version).ConfigureAwait(false) is not { } schema)
             {
                 continue;
             }
 
-            if (found.Id == wanted && IsWriter(found))
+            if (schema.Id == readerId && IsWriter(schema))
             {
-                return [found];
+                return [schema];
             }
 
-            var isEnd = found.Id == wanted || IsWriter(found);
-            if (isEnd || between.Count > 0)
+            var isReaderOrWriter = schema.Id == readerId || IsWriter(schema);
+            if (isReaderOrWriter || between.Count > 0)
             {
-                between.Add(found);
+                between.Add(schema);
             }
 
-            if (isEnd && between.Count > 1)
+            if (isReaderOrWriter && between.Count > 1)
             {
-                return IsWriter(between[0]) ? between : [.. between.AsEnumerable().Reverse()];
+                if (!IsWriter(between[0]))
+                {
+                    between.Reverse();
+                }
+
+                return between;
             }
         }
 
         return [writer];
     }
 
+    /// <summary>Versions above the latest may be soft-deleted, and data written with them may still exist.</summary>
+    private static async Task<int> FindHighestVersionAsync(ISchemaRegistry registry, string subject, int latestVersion)
+    {
+        var canReadDeletedVersions = registry is SchemaRegistryClient;
+        var highest = latestVersion;
+        while (canReadDeletedVersions && highest - latestVersion < MaxExamined)
+        {
+            var next = await GetAsync(registry, subject, highest + 1).ConfigureAwait(false);
+            if (next is null)
+            {
+                break;
+            }
+
+            highest++;
+        }
+
+        return highest;
+    }
+
     private static async Task<RegisteredSchema?> GetAsync(ISchemaRegistry registry, string subject, int? version)
     {
         try
         {
-            return version is { } number && registry is SchemaRegistryClient client
-                ? await client.GetEvenDeletedAsync(subject, number).ConfigureAwait(false)
-                : await registry.GetVersionAsync(subject, version).ConfigureAwait(false);
+            if (version is { } number && registry is SchemaRegistryClient client)
+            {
+                return await client.GetEvenDeletedAsync(subject, number).ConfigureAwait(false);
+            }
+
+            return await registry.GetVersionAsync(subject, version).ConfigureAwait(false);
         }
         catch (RegistryException e) when (e.ErrorCode is (>= NotFound and < NextKindOfError) or NotUnderstood)
         {

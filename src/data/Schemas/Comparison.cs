@@ -57,9 +57,14 @@ internal abstract class Comparison<T>(string root) where T : class
         }
 
         var pair = (reader, writer);
-        if (_results.TryGetValue(pair, out var known) && (known || _silent > 0 || _reported.Contains(pair)))
+        if (_results.TryGetValue(pair, out var isReadable))
         {
-            return known;
+            // A pair that has only failed silently is compared again, so that its problems are reported.
+            var needsReport = !isReadable && _silent == 0 && !_reported.Contains(pair);
+            if (!needsReport)
+            {
+                return isReadable;
+            }
         }
 
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -68,7 +73,7 @@ internal abstract class Comparison<T>(string root) where T : class
             _reported.Add(pair);
         }
 
-        var before = _assumed.Count;
+        var earlierAssumptions = _assumed.Count;
         _assumed.Add(pair);
         _results[pair] = true;
         if (Compare(reader, writer))
@@ -76,13 +81,14 @@ internal abstract class Comparison<T>(string root) where T : class
             return true;
         }
 
-        foreach (var assumed in _assumed.Skip(before))
+        foreach (var assumed in _assumed.Skip(earlierAssumptions))
         {
             _results.Remove(assumed);
         }
 
-        _assumed.RemoveRange(before, _assumed.Count - before);
-        return _results[pair] = false;
+        _assumed.RemoveRange(earlierAssumptions, _assumed.Count - earlierAssumptions);
+        _results[pair] = false;
+        return false;
     }
 
     /// <summary>Tries one of several alternatives. A failure is not reported as a problem.</summary>
@@ -105,16 +111,16 @@ internal abstract class Comparison<T>(string root) where T : class
     /// <summary>Compares all items even after one failed, so that every problem is named at once.</summary>
     protected static bool All<TItem>(IEnumerable<TItem> items, Func<TItem, int, bool> compare)
     {
-        var all = true;
-        var i = 0;
-        foreach (var item in items)
+        var allPassed = true;
+        foreach (var (index, item) in items.Index())
         {
-            all &= compare(item, i++);
+            allPassed &= compare(item, index);
         }
 
-        return all;
+        return allPassed;
     }
 
+    /// <returns>Always false, as the result of the failed comparison.</returns>
     protected bool Fail(Func<string, string> describe)
     {
         if (_silent == 0 && _problems.Count < MaxProblems)

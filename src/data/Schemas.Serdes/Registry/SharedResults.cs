@@ -8,75 +8,86 @@ namespace Milena.Schemas.Serdes;
 internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? maxAge = null, TimeSpan? revalidateAfter = null)
     where TKey : notnull
 {
-    private readonly ConcurrentDictionary<TKey, Asked> _asked = new();
+    private readonly ConcurrentDictionary<TKey, CacheEntry> _asked = new();
 
     /// <param name="ask">
     /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same response.
     /// </param>
     public ValueTask<TResult> GetAsync(TKey key, Func<TKey, Task<TResult>> ask, CancellationToken cancellation)
     {
-        if (!_asked.TryGetValue(key, out var asked) || IsOutdated(asked))
+        if (!_asked.TryGetValue(key, out var entry) || IsOutdated(entry))
         {
-            if (asked is not null)
+            if (entry is not null)
             {
-                _asked.TryRemove(new(key, asked));
+                _asked.TryRemove(new(key, entry));
             }
 
-            asked = _asked.GetOrAdd(key, static (key, made) => new Asked(made.Ask, key, made.Time.GetTimestamp()), (Ask: ask, Time: time));
+            entry = _asked.GetOrAdd(
+                key,
+                static (key, state) => new CacheEntry(state.SendRequest, key, state.Time.GetTimestamp()),
+                (SendRequest: ask, Time: time));
         }
 
-        var result = asked.Result;
-        // Begin at half the age, so that steady callers never wait.
-        if (result.IsCompletedSuccessfully && revalidateAfter is { } after && time.GetElapsedTime(asked.At) >= after / 2)
+        var result = entry.Result;
+        // Revalidation starts at half the interval, so that frequent callers never wait.
+        if (result.IsCompletedSuccessfully && revalidateAfter is { } interval && time.GetElapsedTime(entry.CreatedAt) >= interval / 2)
         {
-            lock (asked.Gate)
+            lock (entry.Gate)
             {
-                asked.Revalidation ??= RevalidateAsync(key, asked, ask, after);
-                return new ValueTask<TResult>(asked.Revalidation.WaitAsync(cancellation));
+                entry.Revalidation ??= RevalidateAsync(key, entry, ask, interval);
+                return new ValueTask<TResult>(entry.Revalidation.WaitAsync(cancellation));
             }
         }
 
-        return result.IsCompletedSuccessfully ? new ValueTask<TResult>(result.Result) : new ValueTask<TResult>(WaitAsync(key, asked, cancellation));
+        if (result.IsCompletedSuccessfully)
+        {
+            return new ValueTask<TResult>(result.Result);
+        }
+
+        return new ValueTask<TResult>(WaitAsync(key, entry, cancellation));
     }
 
     /// <returns>What callers get until the entry is replaced.</returns>
-    private async Task<TResult> RevalidateAsync(TKey key, Asked cached, Func<TKey, Task<TResult>> ask, TimeSpan after)
+    private async Task<TResult> RevalidateAsync(TKey key, CacheEntry cached, Func<TKey, Task<TResult>> sendRequest, TimeSpan interval)
     {
-        var timeout = time.GetElapsedTime(cached.At) < after ? Task.CompletedTask : Task.Delay(after, time);
-        var replacing = ReplaceAsync(key, cached, ask(key));
+        var isStillFresh = time.GetElapsedTime(cached.CreatedAt) < interval;
+        var timeout = isStillFresh ? Task.CompletedTask : Task.Delay(interval, time);
+        var replacing = ReplaceAsync(key, cached, sendRequest(key));
         await Task.WhenAny(replacing, timeout).ConfigureAwait(false);
         var current = replacing.IsCompleted ? await replacing.ConfigureAwait(false) : cached;
         return await current.Result.ConfigureAwait(false);
     }
 
     /// <summary>Only a new result or "not found" replaces the cached result. Other failures say nothing about it.</summary>
-    private async Task<Asked> ReplaceAsync(TKey key, Asked cached, Task<TResult> response)
+    private async Task<CacheEntry> ReplaceAsync(TKey key, CacheEntry cached, Task<TResult> response)
     {
         await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var isDeleted = response.Exception?.InnerException is RegistryException { ErrorCode: >= 40400 and < 40500 };
         var result = response.IsCompletedSuccessfully || isDeleted ? response : cached.Result;
-        var next = new Asked(_ => result, key, time.GetTimestamp());
+        var next = new CacheEntry(_ => result, key, time.GetTimestamp());
         _asked.TryUpdate(key, next, cached);
         return next;
     }
 
-    private bool IsOutdated(Asked asked) =>
-        HasFailed(asked) || (maxAge is { } max && asked.Result.IsCompleted && time.GetElapsedTime(asked.At) >= max);
+    private bool IsOutdated(CacheEntry entry) => HasFailed(entry) || HasExpired(entry);
+
+    private bool HasExpired(CacheEntry entry) =>
+        maxAge is { } max && entry.Result.IsCompleted && time.GetElapsedTime(entry.CreatedAt) >= max;
 
     /// <remarks>A cancelled request counts as failed: an application's own registry implementation may end a request that way.</remarks>
-    private static bool HasFailed(Asked asked) => asked.Result.IsFaulted || asked.Result.IsCanceled;
+    private static bool HasFailed(CacheEntry entry) => entry.Result.IsFaulted || entry.Result.IsCanceled;
 
-    private async Task<TResult> WaitAsync(TKey key, Asked asked, CancellationToken cancellation)
+    private async Task<TResult> WaitAsync(TKey key, CacheEntry entry, CancellationToken cancellation)
     {
         try
         {
-            return await asked.Result.WaitAsync(cancellation).ConfigureAwait(false);
+            return await entry.Result.WaitAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
-            if (HasFailed(asked))
+            if (HasFailed(entry))
             {
-                _asked.TryRemove(new(key, asked));
+                _asked.TryRemove(new(key, entry));
             }
         }
     }
@@ -85,11 +96,11 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     /// A request that is sent when its response is first read. Concurrent callers may each create an instance, but only the instance that the
     /// dictionary keeps sends a request.
     /// </summary>
-    private sealed class Asked(Func<TKey, Task<TResult>> ask, TKey key, long at)
+    private sealed class CacheEntry(Func<TKey, Task<TResult>> sendRequest, TKey key, long createdAt)
     {
-        private readonly Lazy<Task<TResult>> _result = new(() => ask(key));
+        private readonly Lazy<Task<TResult>> _result = new(() => sendRequest(key));
 
-        public long At { get; } = at;
+        public long CreatedAt { get; } = createdAt;
 
         public Lock Gate { get; } = new();
 

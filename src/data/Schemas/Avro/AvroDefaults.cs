@@ -14,9 +14,15 @@ internal sealed class AvroDefaults
 
     private int _steps;
 
-    public bool Fits(AvroType type, JsonData value) => ++_steps > MaxSteps
-        ? throw new InvalidSchemaException("The defaults are too large to be checked.")
-        : type.Kind switch
+    public bool Fits(AvroType type, JsonData value)
+    {
+        _steps++;
+        if (_steps > MaxSteps)
+        {
+            throw new InvalidSchemaException("The defaults are too large to be checked.");
+        }
+
+        return type.Kind switch
         {
             AvroKind.Null => value.Kind == JsonKind.Null,
             AvroKind.Boolean => value.Kind == JsonKind.Boolean,
@@ -26,21 +32,24 @@ internal sealed class AvroDefaults
                 && long.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _),
             AvroKind.Float or AvroKind.Double => value.Kind == JsonKind.Number,
             AvroKind.String => value.Kind == JsonKind.Text,
-            // Each character is a byte.
-            AvroKind.Bytes => value.Kind == JsonKind.Text && value.Text.All(c => c <= 0xFF),
-            AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && value.Text.All(c => c <= 0xFF),
+            AvroKind.Bytes => value.Kind == JsonKind.Text && IsByteString(value.Text),
+            AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && IsByteString(value.Text),
             AvroKind.Enum => value.Kind == JsonKind.Text && type.HasSymbol(value.Text),
             AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => Fits(type.Parts[0], item)),
             AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => Fits(type.Parts[0], member)),
             AvroKind.Union => type.Parts.Any(branch => Fits(branch, value)),
             _ => value.Kind == JsonKind.Object && FitsRecord(type, value),
         };
+    }
+
+    /// <summary>In Avro's JSON, bytes are a string with one character for each byte.</summary>
+    private static bool IsByteString(string text) => text.All(c => c <= byte.MaxValue);
 
     private bool FitsRecord(AvroType record, JsonData value)
     {
-        if (_records.TryGetValue((record, value), out var known))
+        if (_records.TryGetValue((record, value), out var cached))
         {
-            return known;
+            return cached;
         }
 
         if (!System.Runtime.CompilerServices.RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -49,6 +58,14 @@ internal sealed class AvroDefaults
         }
 
         _records[(record, value)] = false;
-        return _records[(record, value)] = record.Fields.All(field => (value[field.Name] ?? field.Default) is { } member && Fits(field.Type, member));
+        var isValid = record.Fields.All(HasValidValue);
+        _records[(record, value)] = isValid;
+        return isValid;
+
+        bool HasValidValue(AvroField field)
+        {
+            var member = value[field.Name] ?? field.Default;
+            return member is not null && Fits(field.Type, member);
+        }
     }
 }

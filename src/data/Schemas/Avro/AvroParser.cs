@@ -31,6 +31,20 @@ internal sealed class AvroParser
         var json = JsonText.Read(text);
         Declare(json, null);
         var type = Read(json, null);
+        CheckRedefinitionsAreEqual();
+        if (isStrict)
+        {
+            CheckDefaults();
+        }
+
+        _declared.Clear();
+        _definedTwice.Clear();
+        _defaults.Clear();
+        return type;
+    }
+
+    private void CheckRedefinitionsAreEqual()
+    {
         foreach (var (first, second) in _definedTwice)
         {
             if (AvroWriter.DefinitionOf(first) != AvroWriter.DefinitionOf(second))
@@ -38,24 +52,19 @@ internal sealed class AvroParser
                 throw new InvalidSchemaException($"The type {first.Name!.Full} is defined twice, and differently.");
             }
         }
+    }
 
-        if (isStrict)
+    private void CheckDefaults()
+    {
+        var defaults = new AvroDefaults();
+        foreach (var (field, place) in _defaults)
         {
-            var defaults = new AvroDefaults();
-            foreach (var (field, place) in _defaults)
+            if (!defaults.Fits(field.Type, field.Default!))
             {
-                if (!defaults.Fits(field.Type, field.Default!))
-                {
-                    throw new InvalidSchemaException(
-                        $"{place}: the default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
-                }
+                throw new InvalidSchemaException(
+                    $"{place}: the default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
             }
         }
-
-        _declared.Clear();
-        _definedTwice.Clear();
-        _defaults.Clear();
-        return type;
     }
 
     private void Declare(JsonData json, string? space)
@@ -80,7 +89,9 @@ internal sealed class AvroParser
             space = type.Name.Space;
         }
 
-        foreach (var type in (json["fields"]?.Items.Select(field => field["type"]) ?? []).Append(json["items"]).Append(json["values"]))
+        var fieldTypes = json["fields"]?.Items.Select(field => field["type"]) ?? [];
+        var nestedTypes = fieldTypes.Append(json["items"]).Append(json["values"]);
+        foreach (var type in nestedTypes)
         {
             if (type != null)
             {
@@ -110,15 +121,21 @@ internal sealed class AvroParser
 
     private AvroType ReadUnion(JsonData json, string? space)
     {
-        var branches = json.Items.Select((branch, i) => At(i.ToString(CultureInfo.InvariantCulture), () => Read(branch, space))).ToList();
+        var branches = new List<AvroType>();
+        foreach (var (index, branch) in json.Items.Index())
+        {
+            branches.Add(At(index.ToString(CultureInfo.InvariantCulture), () => Read(branch, space)));
+        }
+
         if (branches.Any(branch => branch.Kind == AvroKind.Union))
         {
             throw Invalid("a union holds a union");
         }
 
-        if (branches.GroupBy(branch => branch.BranchName).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        var duplicate = branches.GroupBy(branch => branch.BranchName).FirstOrDefault(group => group.Count() > 1);
+        if (duplicate is not null)
         {
-            throw Invalid($"the union holds '{twice.Key}' twice");
+            throw Invalid($"the union holds '{duplicate.Key}' twice");
         }
 
         return new AvroType(AvroKind.Union) { Parts = branches };
@@ -141,10 +158,13 @@ internal sealed class AvroParser
             case "record" or "error" or "enum" or "fixed":
                 return ReadNamed(json, kind);
             default:
+                if (Primitives.TryGetValue(kind, out var primitive))
+                {
+                    return new AvroType(primitive) { Properties = PropertiesOf(json, AttributesOfTypes) };
+                }
+
                 // An object may also stand for a type that is defined elsewhere.
-                return Primitives.TryGetValue(kind, out var primitive)
-                    ? new AvroType(primitive) { Properties = PropertiesOf(json, AttributesOfTypes) }
-                    : Find(kind, space);
+                return Find(kind, space);
         }
     }
 
@@ -165,7 +185,8 @@ internal sealed class AvroParser
         type.Doc = json.TextOf("doc");
         type.IsError = kind == "error";
         type.Aliases = [.. AliasesOf(json).Select(alias => AvroName.Of(alias, name.Space)).Distinct()];
-        type.Properties = PropertiesOf(json, type.Kind == AvroKind.Enum ? AttributesOfEnums : AttributesOfTypes);
+        var standardAttributes = type.Kind == AvroKind.Enum ? AttributesOfEnums : AttributesOfTypes;
+        type.Properties = PropertiesOf(json, standardAttributes);
         switch (type.Kind)
         {
             case AvroKind.Record:
@@ -175,20 +196,28 @@ internal sealed class AvroParser
                 ReadSymbols(json, type);
                 break;
             default:
-                type.Size = int.TryParse(
-                    json["size"] is { Kind: JsonKind.Number } size ? size.Text : "", NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
-                    ? bytes
-                    : throw Invalid($"the fixed '{name.Full}' has no 'size' that is a whole number");
+                type.Size = ReadFixedSize(json, name);
                 break;
         }
 
-        var first = _types[name.Full];
-        if (first != type)
+        var firstDefinition = _types[name.Full];
+        if (firstDefinition != type)
         {
-            _definedTwice.Add((first, type));
+            _definedTwice.Add((firstDefinition, type));
         }
 
-        return first;
+        return firstDefinition;
+    }
+
+    private int ReadFixedSize(JsonData json, AvroName name)
+    {
+        if (json["size"] is { Kind: JsonKind.Number } size
+            && int.TryParse(size.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes))
+        {
+            return bytes;
+        }
+
+        throw Invalid($"the fixed '{name.Full}' has no 'size' that is a whole number");
     }
 
     private void ReadFields(JsonData json, AvroType record)
@@ -199,18 +228,27 @@ internal sealed class AvroParser
         }
 
         var byName = new Dictionary<string, AvroField>();
-        record.Fields = [.. fields.Items.Select((field, i) => At("fields", () => At(i.ToString(CultureInfo.InvariantCulture), () =>
+        var inOrder = new List<AvroField>();
+        foreach (var (position, fieldJson) in fields.Items.Index())
         {
-            var read = ReadField(field, record, i);
-            if (!byName.TryAdd(read.Name, read))
-            {
-                throw Invalid($"the record '{record.Name!.Full}' has two fields '{read.Name}'");
-            }
+            var path = string.Create(CultureInfo.InvariantCulture, $"fields/{position}");
+            inOrder.Add(At(path, () => ReadUniqueField(fieldJson, position)));
+        }
 
-            return read;
-        })))];
+        record.Fields = inOrder;
         record.FieldsByName = byName;
         record.RequiredFields = record.Fields.Count(field => field.Default == null);
+
+        AvroField ReadUniqueField(JsonData fieldJson, int position)
+        {
+            var field = ReadField(fieldJson, record, position);
+            if (!byName.TryAdd(field.Name, field))
+            {
+                throw Invalid($"the record '{record.Name!.Full}' has two fields '{field.Name}'");
+            }
+
+            return field;
+        }
     }
 
     private AvroField ReadField(JsonData json, AvroType record, int position)
@@ -218,7 +256,7 @@ internal sealed class AvroParser
         var name = json.TextOf("name") ?? throw Invalid($"a field of '{record.Name!.Full}' has no 'name'");
         CheckName(name);
         var typeJson = json["type"] ?? throw Invalid($"the field '{name}' has no 'type'");
-        var order = json["order"] is { } text ? text.Text.ToLowerInvariant() : "ascending";
+        var order = json["order"]?.Text.ToLowerInvariant() ?? "ascending";
         if (order is not ("ascending" or "descending" or "ignore"))
         {
             throw Invalid($"the field '{name}' has an 'order' other than ascending, descending and ignore");
@@ -242,11 +280,17 @@ internal sealed class AvroParser
     }
 
     /// <summary>JSON has no NaN and no infinity, so floating-point defaults may be written as strings.</summary>
-    private static JsonData? DefaultOf(JsonData field, AvroType type) =>
-        type.Kind is AvroKind.Float or AvroKind.Double
-        && field.TextOf("default") is { } text && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            ? JsonData.OfNumber(number.ToString("R", CultureInfo.InvariantCulture))
-            : field["default"];
+    private static JsonData? DefaultOf(JsonData field, AvroType type)
+    {
+        if (type.Kind is AvroKind.Float or AvroKind.Double
+            && field.TextOf("default") is { } text
+            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            return JsonData.OfNumber(number.ToString("R", CultureInfo.InvariantCulture));
+        }
+
+        return field["default"];
+    }
 
     private void ReadSymbols(JsonData json, AvroType type)
     {
@@ -268,7 +312,8 @@ internal sealed class AvroParser
 
         type.SetSymbols([.. symbols.Items.Select(symbol => symbol.Text)]);
         type.DefaultSymbol = json.TextOf("default");
-        if (json["default"] != null && (type.DefaultSymbol == null || !seen.Contains(type.DefaultSymbol)))
+        var isDefaultASymbol = type.DefaultSymbol != null && seen.Contains(type.DefaultSymbol);
+        if (json["default"] != null && !isDefaultASymbol)
         {
             throw Invalid($"the default of the enum '{name}' is none of its symbols");
         }
@@ -306,21 +351,32 @@ internal sealed class AvroParser
 
     private void CheckName(string name)
     {
-        // Registries once accepted non-ASCII letters, so registered schemas may contain them.
-        bool IsLetter(char c) => c == '_' || (_isStrict ? char.IsAsciiLetter(c) : char.IsLetter(c));
-        if (name.Length == 0 || !IsLetter(name[0]) || !name.All(c => IsLetter(c) || char.IsAsciiDigit(c) || (!_isStrict && char.IsDigit(c))))
+        if (name.Length == 0 || !IsLetterOrUnderscore(name[0]) || !name.All(IsNameCharacter))
         {
             throw Invalid($"the name '{name}' does not consist of letters, digits and '_', or starts with a digit");
         }
+    }
+
+    private bool IsLetterOrUnderscore(char c)
+    {
+        // Registries once accepted non-ASCII letters, so registered schemas may contain them.
+        var isLetter = _isStrict ? char.IsAsciiLetter(c) : char.IsLetter(c);
+        return isLetter || c == '_';
+    }
+
+    private bool IsNameCharacter(char c)
+    {
+        var isDigit = _isStrict ? char.IsAsciiDigit(c) : char.IsDigit(c);
+        return isDigit || IsLetterOrUnderscore(c);
     }
 
     private string Place => "/" + string.Join('/', _place);
 
     private InvalidSchemaException Invalid(string reason) => new($"{Place}: {reason}.");
 
-    private T At<T>(string step, Func<T> read)
+    private T At<T>(string segment, Func<T> read)
     {
-        _place.Add(step);
+        _place.Add(segment);
         var result = read();
         _place.RemoveAt(_place.Count - 1);
         return result;

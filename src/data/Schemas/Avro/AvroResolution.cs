@@ -15,9 +15,20 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
     public bool Allows(AvroType reader, AvroType writer) => Silently(() => Reads(reader, writer));
 
     /// <summary>Whether two types match, without comparing their parts. Neither type may be a union.</summary>
-    public static bool Matches(AvroType reader, AvroType writer) => reader.Kind == writer.Kind
-        ? reader.Name == null || (IsNamedAs(reader, writer) && reader.Size == writer.Size)
-        : Promotes(reader.Kind, writer.Kind);
+    public static bool Matches(AvroType reader, AvroType writer)
+    {
+        if (reader.Kind != writer.Kind)
+        {
+            return Promotes(reader.Kind, writer.Kind);
+        }
+
+        if (reader.Name == null)
+        {
+            return true;
+        }
+
+        return IsNamedAs(reader, writer) && reader.Size == writer.Size;
+    }
 
     protected override int StepsOf(AvroType reader, AvroType writer) =>
         reader.Fields.Count + (reader.Kind == AvroKind.Enum ? writer.Symbols.Count : 0);
@@ -27,17 +38,15 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         (AvroKind.Union, AvroKind.Union) => All(writer.Parts, (branch, i) => Within(Index(i), () => AnyBranchReads(reader, branch))),
         (_, AvroKind.Union) => All(writer.Parts, (branch, i) => Within(Index(i), () => Reads(reader, branch))),
         (AvroKind.Union, _) => AnyBranchReads(reader, writer),
+        // "&" runs both checks, so that each reports its problems.
         (AvroKind.Record, AvroKind.Record) => HasName(reader, writer) & ReadsFields(reader, writer),
         (AvroKind.Enum, AvroKind.Enum) => HasName(reader, writer) & ReadsSymbols(reader, writer),
-        (AvroKind.Fixed, AvroKind.Fixed) => HasName(reader, writer) & (reader.Size == writer.Size || Within("size", () => Fail(
-            "FIXED_SIZE_MISMATCH",
-            path => $"The fixed type at path '{path}' has another size in the {check.Reader} schema than in the {check.Writer} one",
-            $"expected: {writer.Size}, found: {reader.Size}"))),
+        (AvroKind.Fixed, AvroKind.Fixed) => HasName(reader, writer) & CheckFixedSize(reader, writer),
         (AvroKind.Array, AvroKind.Array) => Within("items", () => Reads(reader.Parts[0], writer.Parts[0])),
         (AvroKind.Map, AvroKind.Map) => Within("values", () => Reads(reader.Parts[0], writer.Parts[0])),
         _ when reader.Kind == writer.Kind => true,
         _ when Promotes(reader.Kind, writer.Kind) => true,
-        _ => Fail(
+        _ => ReportIncompatibility(
             "TYPE_MISMATCH",
             path => $"At path '{path}', the {check.Reader} schema has a type that cannot read what the {check.Writer} one writes",
             $"{Upper(writer)} cannot be read as {Upper(reader)}"),
@@ -53,37 +62,76 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
     private static bool IsNamedAs(AvroType reader, AvroType writer) =>
         reader.Name!.Name == writer.Name!.Name || reader.Aliases.Any(alias => alias.Full == writer.Name.Full);
 
-    private bool AnyBranchReads(AvroType reader, AvroType writer) =>
-        Silently(() => reader.Parts.Any(branch => Reads(branch, writer))) || Fail(
+    private bool CheckFixedSize(AvroType reader, AvroType writer)
+    {
+        if (reader.Size == writer.Size)
+        {
+            return true;
+        }
+
+        return Within("size", () => ReportIncompatibility(
+            "FIXED_SIZE_MISMATCH",
+            path => $"The fixed type at path '{path}' has another size in the {check.Reader} schema than in the {check.Writer} one",
+            $"expected: {writer.Size}, found: {reader.Size}"));
+    }
+
+    private bool AnyBranchReads(AvroType reader, AvroType writer)
+    {
+        if (Silently(() => reader.Parts.Any(branch => Reads(branch, writer))))
+        {
+            return true;
+        }
+
+        return ReportIncompatibility(
             "MISSING_UNION_BRANCH",
             path => $"At path '{path}', the {check.Writer} schema writes a type for which the union of the {check.Reader} one has no branch",
             $"no branch reads {Upper(writer)}");
+    }
 
-    private bool HasName(AvroType reader, AvroType writer) =>
-        IsNamedAs(reader, writer)
-        || Within("name", () => Fail(
-            "NAME_MISMATCH", path =>
-                $"The type at path '{path}' has another name", $"expected: {writer.Name!.Full}"));
+    private bool HasName(AvroType reader, AvroType writer)
+    {
+        if (IsNamedAs(reader, writer))
+        {
+            return true;
+        }
 
-    private bool ReadsFields(AvroType reader, AvroType writer) => All(reader.Fields, (field, i) => Within("fields", () => Within(Index(i), () =>
+        return Within("name", () => ReportIncompatibility(
+            "NAME_MISMATCH",
+            path => $"The type at path '{path}' has another name",
+            $"expected: {writer.Name!.Full}"));
+    }
+
+    private bool ReadsFields(AvroType reader, AvroType writer) =>
+        All(reader.Fields, (field, i) => Within($"fields/{Index(i)}", () => CheckField(field, writer)));
+
+    private bool CheckField(AvroField field, AvroType writer)
     {
         var sources = field.Aliases.Prepend(field.Name).Distinct().Where(writer.FieldsByName.ContainsKey).ToList();
-        return sources switch
+        if (sources is [var source])
         {
-            [var source] => Within("type", () => Reads(field.Type, writer.FieldsByName[source].Type)),
-            [] => field.Default != null || Fail(
-                "READER_FIELD_MISSING_DEFAULT_VALUE",
-                path =>
-                    $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) has no default, and data of the {check.Writer} schema lacks "
-                        + "it",
-                field.Name),
-            _ => Fail(
+            return Within("type", () => Reads(field.Type, writer.FieldsByName[source].Type));
+        }
+
+        if (sources.Count > 1)
+        {
+            return ReportIncompatibility(
                 "NAME_MISMATCH",
-                path =>
-                    $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) matches several fields of the {check.Writer} schema",
-                string.Join(", ", sources)),
-        };
-    })));
+                path => $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) "
+                    + $"matches several fields of the {check.Writer} schema",
+                string.Join(", ", sources));
+        }
+
+        if (field.Default == null)
+        {
+            return ReportIncompatibility(
+                "READER_FIELD_MISSING_DEFAULT_VALUE",
+                path => $"Field '{field.Name}' (path '{path}' of the {check.Reader} schema) has no default, "
+                    + $"and data of the {check.Writer} schema lacks it",
+                field.Name);
+        }
+
+        return true;
+    }
 
     private bool ReadsSymbols(AvroType reader, AvroType writer)
     {
@@ -93,7 +141,12 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         }
 
         var missing = writer.Symbols.Except(reader.Symbols).Order(StringComparer.Ordinal).ToList();
-        return missing.Count == 0 || Within("symbols", () => Fail(
+        if (missing.Count == 0)
+        {
+            return true;
+        }
+
+        return Within("symbols", () => ReportIncompatibility(
             "MISSING_ENUM_SYMBOLS",
             path =>
                 $"The enum at path '{path}' of the {check.Writer} schema has symbols that the {check.Reader} one cannot read: "
@@ -101,7 +154,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             $"[{string.Join(", ", missing)}]"));
     }
 
-    private bool Fail(string type, Func<string, string> describe, string information) =>
+    /// <returns>Always false.</returns>
+    private bool ReportIncompatibility(string type, Func<string, string> describe, string information) =>
         Fail(path => $"{{errorType:'{type}', description:'{describe(path)}', additionalInfo:'{information}'}}");
 
     private static string Index(int i) => i.ToString(CultureInfo.InvariantCulture);

@@ -33,9 +33,14 @@ internal sealed class AvroSchema : ParsedSchema
     public static AvroSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {
         var parser = new AvroParser();
-        var referenced = References.InOrder(references)
-            .Select(reference => parser.Parse(SchemaText.Clean(reference.Text), isStrict: false).BranchName).ToList();
-        return new AvroSchema(parser.Parse(text, isStrict: !isRegistered), referenced);
+        var referencedNames = new List<string>();
+        foreach (var reference in References.InOrder(references))
+        {
+            var referencedType = parser.Parse(SchemaText.Clean(reference.Text), isStrict: false);
+            referencedNames.Add(referencedType.BranchName);
+        }
+
+        return new AvroSchema(parser.Parse(text, isStrict: !isRegistered), referencedNames);
     }
 
     public override string TextAs(string? format) => format == "resolved" ? AvroWriter.Write(Type, []) : CanonicalText;

@@ -31,13 +31,26 @@ internal sealed record AvroName(string Name, string? Space)
     public static AvroName Of(string name, string? space)
     {
         var dot = name.LastIndexOf('.');
-        (name, space) = dot < 0 ? (name, space) : (name[(dot + 1)..], name[..dot]);
+        if (dot >= 0)
+        {
+            space = name[..dot];
+            name = name[(dot + 1)..];
+        }
+
         return new AvroName(name, string.IsNullOrEmpty(space) ? null : space);
     }
 
     /// <summary>The shortest text that means this name within a namespace.</summary>
-    public string Within(string? space) =>
-        Space != null && Space == space && !Enum.TryParse<AvroKind>(Name, ignoreCase: true, out _) ? Name : Full;
+    public string Within(string? space)
+    {
+        if (Space == null || Space != space)
+        {
+            return Full;
+        }
+
+        var isTypeKeyword = Enum.TryParse<AvroKind>(Name, ignoreCase: true, out _);
+        return isTypeKeyword ? Full : Name;
+    }
 }
 
 /// <param name="Position">The zero-based position among the fields of the record.</param>
@@ -119,11 +132,15 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public string? TextOf(string property) => Properties.GetValueOrDefault(property) is { Kind: JsonKind.Text } value ? value.Text : null;
 
     /// <summary>The value of an integer property; null if it is missing or not an integer.</summary>
-    public int? NumberOf(string property) =>
-        Properties.GetValueOrDefault(property) is { Kind: JsonKind.Number } value
-        && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : null;
+    public int? NumberOf(string property)
+    {
+        if (Properties.GetValueOrDefault(property) is not { Kind: JsonKind.Number } value)
+        {
+            return null;
+        }
+
+        return int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
 
     /// <summary>
     /// Encodes the unscaled value of a decimal, sign-extended to the size of a fixed. If the value is too large, the result is longer than the fixed.
@@ -131,9 +148,13 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public byte[] BytesOf(BigInteger unscaled)
     {
         var digits = unscaled.ToByteArray(isBigEndian: true);
-        return digits.Length >= Size
-            ? digits
-            : [.. Enumerable.Repeat(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue, Size - digits.Length), .. digits];
+        if (digits.Length >= Size)
+        {
+            return digits;
+        }
+
+        var signByte = unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue;
+        return [.. Enumerable.Repeat(signByte, Size - digits.Length), .. digits];
     }
 
     public bool HasSymbol(string symbol) => _symbols.ContainsKey(symbol);
@@ -142,9 +163,15 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public int FindSymbol(string symbol) => _symbols.GetValueOrDefault(symbol, -1);
 
     /// <summary>The index of a union's branch; -1 if no branch has the name.</summary>
-    public int FindBranch(string name) =>
-        (_branches ??= Parts.Select((branch, i) => (branch.BranchName, i)).ToDictionary()).GetValueOrDefault(name, -1);
+    public int FindBranch(string name)
+    {
+        _branches ??= Parts.Select((branch, i) => (branch.BranchName, i)).ToDictionary();
+        return _branches.GetValueOrDefault(name, -1);
+    }
 
-    public void SetSymbols(IReadOnlyList<string> symbols) =>
-        (Symbols, _symbols) = (symbols, symbols.Select((symbol, i) => (symbol, i)).ToDictionary());
+    public void SetSymbols(IReadOnlyList<string> symbols)
+    {
+        _symbols = symbols.Select((symbol, i) => (symbol, i)).ToDictionary();
+        Symbols = symbols;
+    }
 }

@@ -51,14 +51,16 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     private void Write(AvroType type, string? space)
     {
         // Types that refer to each other can nest deeper here than in the parsed text, because each is written out at its first use.
-        if (++_depth > SchemaText.MaxDepth)
+        _depth++;
+        if (_depth > SchemaText.MaxDepth)
         {
             throw new InvalidSchemaException($"Types are nested more than {SchemaText.MaxDepth} levels deep, at {type.BranchName}.");
         }
 
-        if (type.Name is { } name && (_onlyNames ? _depth > 1 : !known.Add(name.Full)))
+        if (type.Name is { } name && !TryBeginDefinition(name))
         {
-            JsonText.WriteString(_text, name.Within(_onlyNames ? null : space));
+            var reference = _onlyNames ? name.Full : name.Within(space);
+            JsonText.WriteString(_text, reference);
         }
         else if (type.Kind == AvroKind.Union)
         {
@@ -76,22 +78,25 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         _depth--;
     }
 
+    /// <returns>False if the type must be written only as its name.</returns>
+    private bool TryBeginDefinition(AvroName name)
+    {
+        if (_onlyNames)
+        {
+            return _depth == 1;
+        }
+
+        return known.Add(name.Full);
+    }
+
     private void WriteObject(AvroType type, string? space)
     {
         _text.Append("{\"type\":");
-        JsonText.WriteString(_text, type.IsError && !isNormalized ? "error" : type.KindName);
+        var kindName = type.IsError && !isNormalized ? "error" : type.KindName;
+        JsonText.WriteString(_text, kindName);
         if (type.Name is { } name)
         {
-            WriteMember("name", name.Name);
-            if (name.Space != space)
-            {
-                WriteMember("namespace", name.Space ?? "");
-            }
-
-            if (!_onlyNames && type.Doc != null && !(isNormalized && type.Doc.Length == 0))
-            {
-                WriteMember("doc", type.Doc);
-            }
+            WriteNameAndDoc(name, type.Doc, space);
         }
 
         switch (type.Kind)
@@ -121,11 +126,31 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         WriteProperties(type.Properties, isNormalized ? LogicalAttributesOf(type) : []);
         if (!_onlyNames)
         {
-            var aliases = isNormalized ? type.Aliases.OrderBy(alias => alias.Full, StringComparer.Ordinal) : type.Aliases.AsEnumerable();
+            IEnumerable<AvroName> aliases = type.Aliases;
+            if (isNormalized)
+            {
+                aliases = aliases.OrderBy(alias => alias.Full, StringComparer.Ordinal);
+            }
+
             WriteAliases([.. aliases.Select(alias => alias.Within(type.Name!.Space))]);
         }
 
         _text.Append('}');
+    }
+
+    private void WriteNameAndDoc(AvroName name, string? doc, string? space)
+    {
+        WriteMember("name", name.Name);
+        if (name.Space != space)
+        {
+            WriteMember("namespace", name.Space ?? "");
+        }
+
+        var omitsEmptyDoc = isNormalized && doc is "";
+        if (!_onlyNames && doc != null && !omitsEmptyDoc)
+        {
+            WriteMember("doc", doc);
+        }
     }
 
     private void WriteField(AvroField field, string? space)
@@ -186,9 +211,14 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         }
     }
 
-    private void WriteProperties(OrderedDictionary<string, JsonData> properties, IReadOnlyList<string> first)
+    private void WriteProperties(OrderedDictionary<string, JsonData> properties, IReadOnlyList<string> leadingNames)
     {
-        var names = isNormalized ? first.Concat(properties.Keys.Except(first).Order(StringComparer.Ordinal)) : properties.Keys.AsEnumerable();
+        IEnumerable<string> names = properties.Keys;
+        if (isNormalized)
+        {
+            names = leadingNames.Concat(names.Except(leadingNames).Order(StringComparer.Ordinal));
+        }
+
         foreach (var name in names)
         {
             _text.Append(',');
@@ -209,7 +239,11 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         _text.Append('[');
         for (var i = 0; i < items.Count; i++)
         {
-            _text.Append(i == 0 ? "" : ",");
+            if (i > 0)
+            {
+                _text.Append(',');
+            }
+
             write(items[i]);
         }
 
@@ -219,27 +253,63 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     /// <summary>The properties that come first in normalized text: a valid logical type and its attributes.</summary>
     private static IReadOnlyList<string> LogicalAttributesOf(AvroType type)
     {
-        if (type.Properties.GetValueOrDefault("logicalType") is not { Kind: JsonKind.Text } logical
-            || !LogicalTypes.TryGetValue(logical.Text, out var baseTypes)
-            || !baseTypes.Any(baseType => baseType.Kind == type.Kind && (baseType.Size ?? type.Size) == type.Size))
+        if (type.LogicalType is not { } logicalType || !IsValidBaseType(type, logicalType))
         {
             return [];
         }
 
-        if (logical.Text != "decimal")
+        if (logicalType != "decimal")
         {
             return ["logicalType"];
         }
 
-        static int? Whole(JsonData? value) =>
-            value is { Kind: JsonKind.Number }
-            && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            ? number : null;
-        var precision = Whole(type.Properties.GetValueOrDefault("precision"));
-        var scale = type.Properties.ContainsKey("scale") ? Whole(type.Properties["scale"]) : 0;
+        var precision = ParseInteger(type.Properties.GetValueOrDefault("precision"));
+        var scale = type.Properties.ContainsKey("scale") ? ParseInteger(type.Properties["scale"]) : 0;
+        if (precision is null || scale is null || !IsValidDecimal(type, precision.Value, scale.Value))
+        {
+            return [];
+        }
+
+        return scale == 0 ? ["logicalType", "precision"] : ["logicalType", "precision", "scale"];
+    }
+
+    private static bool IsValidBaseType(AvroType type, string logicalType)
+    {
+        if (!LogicalTypes.TryGetValue(logicalType, out var baseTypes))
+        {
+            return false;
+        }
+
+        return baseTypes
+            .Where(baseType => baseType.Kind == type.Kind)
+            .Any(baseType => baseType.Size is null || baseType.Size == type.Size);
+    }
+
+    private static bool IsValidDecimal(AvroType type, int precision, int scale)
+    {
+        if (precision <= 0 || scale < 0 || scale > precision)
+        {
+            return false;
+        }
+
+        if (type.Kind == AvroKind.Bytes)
+        {
+            return true;
+        }
+
         // The number of decimal digits that fit into a signed integer of the fixed's size.
-        var digits = type.Kind == AvroKind.Bytes ? int.MaxValue : Math.Floor(Math.Log10(2) * ((8.0 * type.Size) - 1));
-        return precision is not > 0 || precision > digits || scale is not >= 0 || scale > precision ? []
-            : scale == 0 ? ["logicalType", "precision"] : ["logicalType", "precision", "scale"];
+        var maxPrecision = Math.Floor(Math.Log10(2) * ((8.0 * type.Size) - 1));
+        return precision <= maxPrecision;
+    }
+
+    private static int? ParseInteger(JsonData? value)
+    {
+        if (value is { Kind: JsonKind.Number }
+            && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            return number;
+        }
+
+        return null;
     }
 }

@@ -34,31 +34,36 @@ internal static class AvroBranches
     /// <exception cref="FormatException">No branch can hold the value, or several can.</exception>
     public static int FindOnly(AvroType union, JsonElement json, bool isPlain)
     {
-        var branches = Enumerable.Range(0, union.Parts.Count > MaxTried ? 0 : union.Parts.Count);
-        var fitting = branches.Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
-        if (fitting.Count == 0 && isPlain)
+        var branchCount = union.Parts.Count > MaxTried ? 0 : union.Parts.Count;
+        var branches = Enumerable.Range(0, branchCount);
+        var matches = branches.Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
+        if (matches.Count == 0 && isPlain)
         {
             // 1.0 is an integer only where no other branch takes it.
-            fitting.AddRange(branches.Where(i => TryGetInteger(union.Parts[i], json, out _)));
+            matches.AddRange(branches.Where(i => TryGetInteger(union.Parts[i], json, out _)));
         }
 
-        if (fitting is [var only])
+        if (matches is [var only])
         {
             return only;
         }
 
         // A number is a decimal only where no other branch takes it.
-        if (fitting.Count == 0 && !isPlain && json.ValueKind == JsonValueKind.Number)
+        if (matches.Count == 0 && !isPlain && json.ValueKind == JsonValueKind.Number)
         {
             return FindOnly(union, json, isPlain: true);
         }
 
-        var names = string.Join(", ", (fitting.Count == 0 ? Enumerable.Range(0, Math.Min(union.Parts.Count, MaxTried)) : fitting)
-            .Select(i => union.Parts[i].BranchName));
-        throw new FormatException(fitting.Count == 0
-            ? $"{JsonValues.Describe(json)} is no value of the union of {names}."
-            : $"{JsonValues.Describe(json)} can be a value of several branches of the union: {names}. "
-                + $"Name one, as in {{\"{union.Parts[fitting[0]].BranchName}\": …}}.");
+        if (matches.Count == 0)
+        {
+            var allNames = string.Join(", ", union.Parts.Take(MaxTried).Select(branch => branch.BranchName));
+            throw new FormatException($"{JsonValues.Describe(json)} is no value of the union of {allNames}.");
+        }
+
+        var names = string.Join(", ", matches.Select(i => union.Parts[i].BranchName));
+        throw new FormatException(
+            $"{JsonValues.Describe(json)} can be a value of several branches of the union: {names}. "
+            + $"Name one, as in {{\"{union.Parts[matches[0]].BranchName}\": …}}.");
     }
 
     /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
@@ -66,8 +71,20 @@ internal static class AvroBranches
         json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxTried).Any(branch => CanHold(branch, json, isPlain: true));
 
     /// <returns>False unless the type is int or long, and the value an integer in its range.</returns>
-    public static bool TryGetInteger(AvroType type, JsonElement json, out long number) =>
-        JsonValues.TryGetInteger(json, out number) && (type.Kind == AvroKind.Long || (type.Kind == AvroKind.Int && number == (int)number));
+    public static bool TryGetInteger(AvroType type, JsonElement json, out long number)
+    {
+        if (!JsonValues.TryGetInteger(json, out number))
+        {
+            return false;
+        }
+
+        return type.Kind switch
+        {
+            AvroKind.Long => true,
+            AvroKind.Int => number is >= int.MinValue and <= int.MaxValue,
+            _ => false,
+        };
+    }
 
     /// <summary>Whether the value is a string for a date or time type, as in plain JSON.</summary>
     public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.UnitOf(type) != 0;
@@ -75,9 +92,19 @@ internal static class AvroBranches
     /// <exception cref="FormatException">A decimal has more digits after the point than its type allows.</exception>
     public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
     {
-        bytes = IsDecimal(type, json) ? AvroLogicalText.ParseDecimal(type, json.GetRawText()) : null;
-        return bytes is not null
-            || (isPlain ? json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes) : JsonValues.TryGetLatin(json, out bytes));
+        if (IsDecimal(type, json))
+        {
+            bytes = AvroLogicalText.ParseDecimal(type, json.GetRawText());
+            return true;
+        }
+
+        if (!isPlain)
+        {
+            return JsonValues.TryGetLatin(json, out bytes);
+        }
+
+        bytes = null;
+        return json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes);
     }
 
     private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.ScaleOf(type) != null;
@@ -96,8 +123,9 @@ internal static class AvroBranches
         (AvroKind.String, JsonValueKind.String) => true,
         (AvroKind.Int or AvroKind.Long, JsonValueKind.String) => isPlain && IsTime(type, json),
         (AvroKind.Bytes or AvroKind.Fixed, JsonValueKind.Number) => isPlain && IsDecimal(type, json),
-        (AvroKind.Bytes or AvroKind.Fixed, JsonValueKind.String) =>
-            TryGetBytes(type, json, isPlain, out var bytes) && (type.Kind == AvroKind.Bytes || bytes.Length == type.Size),
+        (AvroKind.Bytes, JsonValueKind.String) => TryGetBytes(type, json, isPlain, out _),
+        (AvroKind.Fixed, JsonValueKind.String) =>
+            TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size,
         (AvroKind.Enum, JsonValueKind.String) => type.HasSymbol(JsonValues.TextOf(json)),
         (AvroKind.Array, JsonValueKind.Array) => true,
         (AvroKind.Map, JsonValueKind.Object) => true,
@@ -107,7 +135,7 @@ internal static class AvroBranches
 
     private static bool HasMembers(AvroType record, JsonElement json)
     {
-        var given = 0;
+        var requiredFieldsPresent = 0;
         foreach (var member in json.EnumerateObject())
         {
             if (!record.FieldsByName.TryGetValue(JsonValues.NameOf(member), out var field))
@@ -115,9 +143,12 @@ internal static class AvroBranches
                 return false;
             }
 
-            given += field.Default == null ? 1 : 0;
+            if (field.Default == null)
+            {
+                requiredFieldsPresent++;
+            }
         }
 
-        return given >= record.RequiredFields;
+        return requiredFieldsPresent >= record.RequiredFields;
     }
 }

@@ -15,6 +15,9 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     public const string TooManyNulls = "The data has more than 1000000 values that take no bytes.";
 
+    /// <summary>The shift of a varint's tenth and last byte, which has room for only one bit.</summary>
+    private const int LastVarintShift = 63;
+
     private readonly ReadOnlySpan<byte> _data = data;
     private int _at;
     private int _nulls;
@@ -22,26 +25,37 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     public readonly int Remaining => _data.Length - _at;
 
     /// <summary>Reads no bytes, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
-    public bool TryReadNull() => ++_nulls <= MaxNulls;
+    public bool TryReadNull()
+    {
+        _nulls++;
+        return _nulls <= MaxNulls;
+    }
 
     public bool TryReadBoolean(out bool value)
     {
-        var read = _at < _data.Length ? _data[_at++] : byte.MaxValue;
-        value = read == 1;
-        return read <= 1;
+        if (_at >= _data.Length)
+        {
+            value = false;
+            return false;
+        }
+
+        var encoded = _data[_at++];
+        value = encoded == 1;
+        return encoded <= 1;
     }
 
+    /// <summary>Reads a zigzag varint: seven bits per byte, lowest first. A set high bit means more bytes.</summary>
     public bool TryReadLong(out long value)
     {
-        ulong raw = 0;
-        for (var shift = 0; shift < 70 && _at < _data.Length; shift += 7)
+        ulong zigzag = 0;
+        for (var shift = 0; shift <= LastVarintShift && _at < _data.Length; shift += 7)
         {
             var next = _data[_at++];
-            raw |= (ulong)(next & 0x7F) << shift;
+            zigzag |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {
-                value = (long)(raw >> 1) ^ -(long)(raw & 1);
-                return shift < 63 || next <= 1;
+                value = (long)(zigzag >> 1) ^ -(long)(zigzag & 1);
+                return shift < LastVarintShift || next <= 1;
             }
         }
 
@@ -51,9 +65,9 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     public bool TryReadInt(out int value)
     {
-        var isRead = TryReadLong(out var read);
-        value = (int)read;
-        return isRead && value == read;
+        var isRead = TryReadLong(out var longValue);
+        value = (int)longValue;
+        return isRead && value == longValue;
     }
 
     /// <summary>Reads bytes that have no length prefix, such as a fixed.</summary>
@@ -99,23 +113,23 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     public bool TryReadBlock(out int count)
     {
         count = 0;
-        if (!TryReadLong(out var read))
+        if (!TryReadLong(out var signedCount))
         {
             return false;
         }
 
         // A negative count is followed by the block's size, for readers that skip it.
-        if (read < 0 && (!TryReadLong(out var size) || size < 0 || size > Remaining))
+        if (signedCount < 0 && !TrySkipBlockSize())
         {
             return false;
         }
 
-        if (read == long.MinValue || Math.Abs(read) > (long)Remaining + MaxNulls)
+        if (signedCount == long.MinValue || Math.Abs(signedCount) > (long)Remaining + MaxNulls)
         {
             return false;
         }
 
-        count = (int)Math.Abs(read);
+        count = (int)Math.Abs(signedCount);
         return true;
     }
 
@@ -139,9 +153,9 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
         return value;
     }
 
-    public float ReadFloat() => BinaryPrimitives.ReadSingleLittleEndian(ReadFixed(4));
+    public float ReadFloat() => BinaryPrimitives.ReadSingleLittleEndian(ReadFixed(sizeof(float)));
 
-    public double ReadDouble() => BinaryPrimitives.ReadDoubleLittleEndian(ReadFixed(8));
+    public double ReadDouble() => BinaryPrimitives.ReadDoubleLittleEndian(ReadFixed(sizeof(double)));
 
     public ReadOnlySpan<byte> ReadFixed(int length)
     {
@@ -182,6 +196,8 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
         Check(TryReadBlock(out var count), "The data has no number of items here that fits.");
         return count;
     }
+
+    private bool TrySkipBlockSize() => TryReadLong(out var size) && size >= 0 && size <= Remaining;
 
     private static void Check(bool isRead, string problem)
     {

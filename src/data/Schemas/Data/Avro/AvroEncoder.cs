@@ -10,6 +10,8 @@ namespace Milena.Schemas;
 /// <remarks>Pass it by reference. Arrays and maps are blocks: <see cref="BeginItems"/>, the items, <see cref="EndItems"/>.</remarks>
 internal ref struct AvroEncoder(IBufferWriter<byte> destination)
 {
+    private const int MaxVarintBytes = 10;
+
     private readonly IBufferWriter<byte> _destination = destination;
     private Span<byte> _piece;
     private int _used;
@@ -27,7 +29,8 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     /// <exception cref="FormatException">There are more zero-length values than a reader accepts.</exception>
     public void WriteNull()
     {
-        if (++_nulls > AvroDecoder.MaxNulls)
+        _nulls++;
+        if (_nulls > AvroDecoder.MaxNulls)
         {
             throw new FormatException(AvroDecoder.TooManyNulls);
         }
@@ -39,31 +42,31 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
         _used++;
     }
 
-    /// <summary>An int or a long: their encoding is the same.</summary>
+    /// <summary>Writes an int or a long. Both are zigzag varints.</summary>
     public void WriteLong(long value)
     {
-        var raw = (ulong)((value << 1) ^ (value >> 63));
-        var span = Reserve(10);
+        var zigzag = (ulong)((value << 1) ^ (value >> 63));
+        var span = Reserve(MaxVarintBytes);
         var length = 0;
-        for (; raw >= 0x80; raw >>= 7)
+        for (; zigzag >= 0x80; zigzag >>= 7)
         {
-            span[length++] = (byte)(raw | 0x80);
+            span[length++] = (byte)(zigzag | 0x80);
         }
 
-        span[length++] = (byte)raw;
+        span[length++] = (byte)zigzag;
         _used += length;
     }
 
     public void WriteFloat(float value)
     {
-        BinaryPrimitives.WriteSingleLittleEndian(Reserve(4), value);
-        _used += 4;
+        BinaryPrimitives.WriteSingleLittleEndian(Reserve(sizeof(float)), value);
+        _used += sizeof(float);
     }
 
     public void WriteDouble(double value)
     {
-        BinaryPrimitives.WriteDoubleLittleEndian(Reserve(8), value);
-        _used += 8;
+        BinaryPrimitives.WriteDoubleLittleEndian(Reserve(sizeof(double)), value);
+        _used += sizeof(double);
     }
 
     /// <summary>Bytes, or a string in UTF-8.</summary>

@@ -9,20 +9,20 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 {
     public void Write(JsonElement json, IBufferWriter<byte> destination)
     {
-        var place = new DataPath();
+        var path = new DataPath();
         try
         {
-            var value = new Value(destination, place, IsPlain);
-            value.Write(type, json);
-            value.Flush();
+            var writer = new Value(destination, path, IsPlain);
+            writer.Write(type, json);
+            writer.Flush();
         }
         catch (FormatException exception)
         {
-            throw place.WithLocation(exception);
+            throw path.WithLocation(exception);
         }
     }
 
-    private ref struct Value(IBufferWriter<byte> destination, DataPath place, bool isPlain)
+    private ref struct Value(IBufferWriter<byte> destination, DataPath path, bool isPlain)
     {
         /// <summary>Limits the bytes of defaults in one datum: short JSON with missing fields can expand to much data.</summary>
         private const int MaxDefaults = 16 * 1024 * 1024;
@@ -58,11 +58,11 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
                     _to.WriteBytes(JsonValues.Utf8Of(json));
                     break;
                 case AvroKind.Bytes when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes):
-                    AvroLogicalText.RejectQuotedNumber(type, isPlain || json.ValueKind != JsonValueKind.String ? [] : bytes);
+                    RejectQuotedDecimal(type, json, bytes);
                     _to.WriteBytes(bytes);
                     break;
                 case AvroKind.Fixed when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size:
-                    AvroLogicalText.RejectQuotedNumber(type, isPlain || json.ValueKind != JsonValueKind.String ? [] : bytes);
+                    RejectQuotedDecimal(type, json, bytes);
                     if (bytes.Length == 0)
                     {
                         _to.WriteNull();
@@ -70,7 +70,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
                     _to.WriteFixed(bytes);
                     break;
-                case AvroKind.Enum when json.ValueKind == JsonValueKind.String && type.FindSymbol(JsonValues.TextOf(json)) is >= 0 and var symbol:
+                case AvroKind.Enum when json.ValueKind == JsonValueKind.String && TryFindSymbol(type, json, out var symbol):
                     _to.WriteLong(symbol);
                     break;
                 case AvroKind.Union:
@@ -90,23 +90,43 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
             }
         }
 
+        private static bool TryFindSymbol(AvroType type, JsonElement json, out int index)
+        {
+            index = type.FindSymbol(JsonValues.TextOf(json));
+            return index >= 0;
+        }
+
+        private readonly void RejectQuotedDecimal(AvroType type, JsonElement json, byte[] bytes)
+        {
+            if (!isPlain && json.ValueKind == JsonValueKind.String)
+            {
+                AvroLogicalText.RejectQuotedNumber(type, bytes);
+            }
+        }
+
         private void WriteBranch(AvroType union, JsonElement json)
         {
-            // Plain JSON names a branch only if the value alone is ambiguous.
-            if (AvroBranches.TryGetNamed(union, json, out var branch, out var value) && !(isPlain && AvroBranches.HasObjectFor(union, json)))
+            var namesBranch = AvroBranches.TryGetNamed(union, json, out var branch, out var value);
+            if (namesBranch && isPlain)
             {
-                place.Enter(union.Parts[branch].BranchName);
+                // Plain JSON names a branch only if the value alone is ambiguous.
+                namesBranch = !AvroBranches.HasObjectFor(union, json);
+            }
+
+            if (namesBranch)
+            {
+                path.Enter(union.Parts[branch].BranchName);
             }
             else
             {
                 branch = AvroBranches.FindOnly(union, json, isPlain);
                 value = json;
-                place.EnterUnseen();
+                path.EnterUnseen();
             }
 
             _to.WriteBranch(branch);
             Write(union.Parts[branch], value);
-            place.Leave();
+            path.Leave();
         }
 
         private void WriteRecord(AvroType record, JsonElement json)
@@ -117,20 +137,21 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
             }
 
             using var members = JsonMembers.Order(json, record.BranchName, record.FindField);
-            var next = 0;
+            var nextMember = 0;
             foreach (var field in record.Fields)
             {
-                place.Enter(field.Name);
-                if (members.PositionOf(next) == field.Position)
+                path.Enter(field.Name);
+                if (members.PositionOf(nextMember) == field.Position)
                 {
-                    Write(field.Type, members[next++]);
+                    Write(field.Type, members[nextMember]);
+                    nextMember++;
                 }
                 else
                 {
                     WriteDefault(field);
                 }
 
-                place.Leave();
+                path.Leave();
             }
         }
 
@@ -152,9 +173,9 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
             var index = 0;
             foreach (var value in json.EnumerateArray())
             {
-                place.Enter(index++);
+                path.Enter(index++);
                 Write(item, value);
-                place.Leave();
+                path.Leave();
             }
 
             _to.EndItems();
@@ -166,10 +187,10 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
             foreach (var member in json.EnumerateObject())
             {
                 var key = JsonValues.NameOf(member);
-                place.Enter(key);
+                path.Enter(key);
                 _to.WriteString(key);
                 Write(type, member.Value);
-                place.Leave();
+                path.Leave();
             }
 
             _to.EndItems();

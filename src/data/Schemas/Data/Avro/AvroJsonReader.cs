@@ -12,85 +12,95 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
 
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
-        var place = new DataPath();
+        var path = new DataPath();
         try
         {
-            var value = new Value(data, json, place, isPlain);
-            value.Read(reading);
-            if (value.Remaining > 0)
+            var reader = new Value(data, json, path, isPlain);
+            reader.Read(reading);
+            if (reader.Remaining > 0)
             {
-                throw new FormatException($"{value.Remaining} bytes follow the end of the data.");
+                throw new FormatException($"{reader.Remaining} bytes follow the end of the data.");
             }
         }
         catch (FormatException exception)
         {
-            throw place.WithLocation(exception);
+            throw path.WithLocation(exception);
         }
     }
 
-    private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPath place, bool isPlain)
+    private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPath path, bool isPlain)
     {
         private readonly long _limit = JsonValues.LimitOf(json);
         private AvroDecoder _data = new(data);
 
         public readonly int Remaining => _data.Remaining;
 
-        public void Read(AvroReadPlan reading)
+        public void Read(AvroReadPlan plan)
         {
-            switch (reading.Action)
+            switch (plan.Action)
             {
                 case AvroAction.FromUnion:
-                    Read(reading.Parts[_data.ReadBranch(reading.Parts.Length)]);
+                    Read(plan.Parts[_data.ReadBranch(plan.Parts.Length)]);
                     break;
                 case AvroAction.IntoUnion:
-                    ReadBranch(reading);
+                    ReadBranch(plan);
                     break;
                 case AvroAction.Primitive:
-                    ReadPrimitive(reading.Writer.Kind, reading.Reader);
+                    ReadPrimitive(plan.Writer.Kind, plan.Reader);
                     break;
                 case AvroAction.Fixed:
-                    if (reading.Writer.Size == 0)
+                    if (plan.Writer.Size == 0)
                     {
                         _data.ReadNull();
                     }
 
-                    WriteBytes(_data.ReadFixed(reading.Writer.Size), reading.Reader);
+                    WriteBytes(_data.ReadFixed(plan.Writer.Size), plan.Reader);
                     break;
                 case AvroAction.Enum:
-                    var symbol = _data.ReadSymbol(reading.Symbols.Length);
-                    json.WriteStringValue(reading.Symbols[symbol] is >= 0 and var index
-                        ? reading.Reader.Symbols[index]
-                        : throw new FormatException($"The enum '{reading.Reader.BranchName}' has no symbol '{reading.Writer.Symbols[symbol]}'."));
+                    ReadEnum(plan);
                     break;
                 case AvroAction.Record:
-                    ReadRecord(reading);
+                    ReadRecord(plan);
                     break;
                 case AvroAction.Array:
-                    ReadArray(reading.Parts[0]);
+                    ReadArray(plan.Parts[0]);
                     break;
                 case AvroAction.Map:
-                    ReadMap(reading.Parts[0]);
+                    ReadMap(plan.Parts[0]);
                     break;
                 default:
-                    throw new FormatException(reading.Problem);
+                    throw new FormatException(plan.Problem);
             }
         }
 
-        /// <summary>Avro's JSON wraps the value in an object that names the branch, except for null.</summary>
-        private void ReadBranch(AvroReadPlan reading)
+        private void ReadEnum(AvroReadPlan plan)
         {
-            if (isPlain || reading.Writer.Kind == AvroKind.Null)
+            var writerIndex = _data.ReadSymbol(plan.Symbols.Length);
+            var readerIndex = plan.Symbols[writerIndex];
+            if (readerIndex < 0)
             {
-                Read(reading.Parts[0]);
+                throw new FormatException(
+                    $"The enum '{plan.Reader.BranchName}' has no symbol '{plan.Writer.Symbols[writerIndex]}'.");
+            }
+
+            json.WriteStringValue(plan.Reader.Symbols[readerIndex]);
+        }
+
+        /// <summary>Avro's JSON wraps the value in an object that names the branch, except for null.</summary>
+        private void ReadBranch(AvroReadPlan plan)
+        {
+            if (isPlain || plan.Writer.Kind == AvroKind.Null)
+            {
+                Read(plan.Parts[0]);
                 return;
             }
 
-            place.EnterUnseen();
+            path.EnterUnseen();
             json.WriteStartObject();
-            json.WritePropertyName(reading.BranchName);
-            Read(reading.Parts[0]);
+            json.WritePropertyName(plan.BranchName);
+            Read(plan.Parts[0]);
             json.WriteEndObject();
-            place.Leave();
+            path.Leave();
         }
 
         private void ReadPrimitive(AvroKind writer, AvroType type)
@@ -105,8 +115,11 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                 case AvroKind.Boolean:
                     json.WriteBooleanValue(_data.ReadBoolean());
                     break;
-                case AvroKind.Int or AvroKind.Long:
-                    WriteNumber(writer == AvroKind.Int ? _data.ReadInt() : _data.ReadLong(), type);
+                case AvroKind.Int:
+                    WriteNumber(_data.ReadInt(), type);
+                    break;
+                case AvroKind.Long:
+                    WriteNumber(_data.ReadLong(), type);
                     break;
                 case AvroKind.Float when reader == AvroKind.Float:
                     JsonValues.WriteSingle(json, _data.ReadFloat());
@@ -118,14 +131,14 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                     JsonValues.WriteDouble(json, _data.ReadDouble());
                     break;
                 default:
-                    var text = writer == AvroKind.String || reader == AvroKind.String ? _data.ReadString() : _data.ReadBytes();
                     if (reader == AvroKind.String)
                     {
-                        JsonValues.WriteText(json, text);
+                        JsonValues.WriteText(json, _data.ReadString());
                     }
                     else
                     {
-                        WriteBytes(text, type);
+                        var bytes = writer == AvroKind.String ? _data.ReadString() : _data.ReadBytes();
+                        WriteBytes(bytes, type);
                     }
 
                     break;
@@ -165,47 +178,48 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
         }
 
         /// <summary>Writes the fields in the order of the data, and then the defaults of the fields that the data lacks.</summary>
-        private void ReadRecord(AvroReadPlan reading)
+        private void ReadRecord(AvroReadPlan plan)
         {
-            if (reading.Writer.Fields.Count == 0)
+            if (plan.Writer.Fields.Count == 0)
             {
                 _data.ReadNull();
             }
 
             JsonValues.CheckLimit(json, _limit);
             json.WriteStartObject();
-            foreach (var field in reading.Fields)
+            foreach (var field in plan.Fields)
             {
-                if (field.Skipper?.TrySkip(ref _data) == false)
+                if (field.Skipper is { } skipper && !skipper.TrySkip(ref _data))
                 {
                     throw new FormatException("The data of a field that this schema does not have is damaged.");
                 }
 
-                var start = _data;
+                // Through aliases, several of the reader's fields may read the same bytes.
+                var fieldStart = _data;
                 foreach (var target in field.Targets)
                 {
-                    _data = start;
+                    _data = fieldStart;
                     ReadField(target.Field, target.Name, target.Reading);
                 }
             }
 
-            foreach (var missing in reading.Missing)
+            foreach (var missing in plan.Missing)
             {
-                var rest = _data;
+                var recordDecoder = _data;
                 _data = new AvroDecoder(missing.Field.DefaultData);
                 ReadField(missing.Field, missing.Name, missing.Reading);
-                _data = rest;
+                _data = recordDecoder;
             }
 
             json.WriteEndObject();
         }
 
-        private void ReadField(AvroField field, JsonEncodedText name, AvroReadPlan reading)
+        private void ReadField(AvroField field, JsonEncodedText name, AvroReadPlan plan)
         {
-            place.Enter(field.Name);
+            path.Enter(field.Name);
             json.WritePropertyName(name);
-            Read(reading);
-            place.Leave();
+            Read(plan);
+            path.Leave();
         }
 
         private void ReadArray(AvroReadPlan item)
@@ -217,9 +231,9 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                 for (; count > 0; count--)
                 {
                     JsonValues.CheckLimit(json, _limit);
-                    place.Enter(index++);
+                    path.Enter(index++);
                     Read(item);
-                    place.Leave();
+                    path.Leave();
                 }
             }
 
@@ -235,10 +249,10 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                 for (; count > 0; count--)
                 {
                     JsonValues.CheckLimit(json, _limit);
-                    place.Enter(index++);
+                    path.Enter(index++);
                     JsonValues.WriteName(json, _data.ReadString());
                     Read(value);
-                    place.Leave();
+                    path.Leave();
                 }
             }
 

@@ -19,22 +19,37 @@ internal static partial class AvroLogicalText
     /// <summary>Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as numbers.</summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
-        var logical = type.LogicalType;
         var unit = UnitOf(type);
-        var sinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
-        var (seconds, fraction) = Int128.DivRem(sinceYearOne, NanosecondsPerSecond);
-        var isTimeOfDay = IsTimeOfDay(type);
-        if (unit == 0 || sinceYearOne < 0 || seconds > DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond
-            || (isTimeOfDay && seconds / SecondsPerDay != ValueForm.EpochDay))
+        var nanosecondsSinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
+        var (seconds, fraction) = Int128.DivRem(nanosecondsSinceYearOne, NanosecondsPerSecond);
+        var isInDateRange = nanosecondsSinceYearOne >= 0 && seconds <= DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond;
+        var isTimeOutsideDay = IsTimeOfDay(type) && seconds / SecondsPerDay != ValueForm.EpochDay;
+        if (unit == 0 || !isInDateRange || isTimeOutsideDay)
         {
             json.WriteNumberValue(number);
             return;
         }
 
         var time = new DateTime((long)seconds * TimeSpan.TicksPerSecond);
-        var text = time.ToString(logical == "date" ? "yyyy-MM-dd" : isTimeOfDay ? "HH:mm:ss" : "yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture);
-        var digits = fraction == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $".{(long)fraction:D9}").TrimEnd('0');
-        json.WriteStringValue($"{text}{digits}{(logical!.StartsWith("timestamp", StringComparison.Ordinal) ? "Z" : "")}");
+        var text = time.ToString(GetDateTimeFormat(type), CultureInfo.InvariantCulture);
+        var fractionText = "";
+        if (fraction != 0)
+        {
+            fractionText = string.Create(CultureInfo.InvariantCulture, $".{(long)fraction:D9}").TrimEnd('0');
+        }
+
+        var zone = type.LogicalType!.StartsWith("timestamp", StringComparison.Ordinal) ? "Z" : "";
+        json.WriteStringValue($"{text}{fractionText}{zone}");
+    }
+
+    private static string GetDateTimeFormat(AvroType type)
+    {
+        if (type.LogicalType == "date")
+        {
+            return "yyyy-MM-dd";
+        }
+
+        return IsTimeOfDay(type) ? "HH:mm:ss" : "yyyy-MM-ddTHH:mm:ss";
     }
 
     /// <summary>Writes a decimal as a number, and other bytes in Base64.</summary>
@@ -44,7 +59,9 @@ internal static partial class AvroLogicalText
         {
             var unscaled = new BigInteger(bytes, isUnsigned: false, isBigEndian: true);
             var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
-            json.WriteRawValue($"{(unscaled.Sign < 0 ? "-" : "")}{digits[..^scale]}{(scale > 0 ? "." : "")}{digits[^scale..]}");
+            var sign = unscaled.Sign < 0 ? "-" : "";
+            var point = scale > 0 ? "." : "";
+            json.WriteRawValue($"{sign}{digits[..^scale]}{point}{digits[^scale..]}");
         }
         else
         {
@@ -64,18 +81,17 @@ internal static partial class AvroLogicalText
 
         // Parse the fraction separately, because .NET keeps only seven digits of a second, and Avro up to nine.
         var fraction = Fraction().Match(text);
-        var whole = text.Remove(fraction.Index, fraction.Length);
-        var ticks = IsTimeOfDay(type)
-            ? TimeOnly.TryParse(whole, CultureInfo.InvariantCulture, out var time)
-                ? time.Ticks
-                : throw new FormatException($"'{text}' is no time, such as 18:30.")
-            : DateTimeOffset.TryParse(whole, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment)
-                ? moment.UtcTicks - DateTime.UnixEpoch.Ticks
-                : throw new FormatException($"'{text}' is no date, such as 2026-01-31 18:30.");
-        var nanoseconds = ((Int128)ticks * TimeSpan.NanosecondsPerTick)
-            + long.Parse(fraction.Groups[1].Value.PadRight(9, '0'), CultureInfo.InvariantCulture);
-        var (units, rest) = Int128.DivRem(nanoseconds, unit);
-        units -= rest < 0 ? 1 : 0;
+        var withoutFraction = text.Remove(fraction.Index, fraction.Length);
+        var ticks = ParseTicks(type, withoutFraction, text);
+        var fractionNanoseconds = long.Parse(fraction.Groups[1].Value.PadRight(9, '0'), CultureInfo.InvariantCulture);
+        var nanoseconds = ((Int128)ticks * TimeSpan.NanosecondsPerTick) + fractionNanoseconds;
+        var (units, remainder) = Int128.DivRem(nanoseconds, unit);
+        if (remainder < 0)
+        {
+            // Division rounds toward zero, but a time before 1970 must round down too.
+            units--;
+        }
+
         if (units != (long)units)
         {
             throw new FormatException($"'{text}' lies outside of what {type.LogicalType} can hold.");
@@ -84,16 +100,45 @@ internal static partial class AvroLogicalText
         return (long)units;
     }
 
+    /// <returns>The ticks since midnight for a time of day, otherwise since 1970.</returns>
+    private static long ParseTicks(AvroType type, string text, string originalText)
+    {
+        if (IsTimeOfDay(type))
+        {
+            if (!TimeOnly.TryParse(text, CultureInfo.InvariantCulture, out var time))
+            {
+                throw new FormatException($"'{originalText}' is no time, such as 18:30.");
+            }
+
+            return time.Ticks;
+        }
+
+        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment))
+        {
+            throw new FormatException($"'{originalText}' is no date, such as 2026-01-31 18:30.");
+        }
+
+        return moment.UtcTicks - DateTime.UnixEpoch.Ticks;
+    }
+
     /// <summary>The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
     /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static byte[] ParseDecimal(AvroType type, string text)
     {
         var scale = ScaleOf(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
         var point = text.IndexOf('.', StringComparison.Ordinal);
-        var fraction = point < 0 ? "" : text[(point + 1)..].TrimEnd('0');
-        var digits = (point < 0 ? text : text[..point]) + fraction.PadRight(scale, '0');
-        if (fraction.Length > scale || !text.AsSpan().ContainsAnyInRange('0', '9') || !BigInteger.TryParse(
-            digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        var integerPart = text;
+        var fraction = "";
+        if (point >= 0)
+        {
+            integerPart = text[..point];
+            fraction = text[(point + 1)..].TrimEnd('0');
+        }
+
+        var digits = integerPart + fraction.PadRight(scale, '0');
+        if (fraction.Length > scale
+            || !text.AsSpan().ContainsAnyInRange('0', '9')
+            || !BigInteger.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
         {
             throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
         }
@@ -119,8 +164,14 @@ internal static partial class AvroLogicalText
     /// <exception cref="FormatException">The string looks like a number, and the value of its bytes exceeds the precision.</exception>
     public static void RejectQuotedNumber(AvroType type, ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length is > 0 and <= MaxDecimalBytes && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0 && ScaleOf(type) is not null
-            && new BigInteger(bytes, isBigEndian: true).ToString(CultureInfo.InvariantCulture).Length > type.NumberOf(AvroNames.Precision))
+        var looksLikeNumber = bytes.Length is > 0 and <= MaxDecimalBytes && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0;
+        if (!looksLikeNumber || ScaleOf(type) is null)
+        {
+            return;
+        }
+
+        var digitCount = new BigInteger(bytes, isBigEndian: true).ToString(CultureInfo.InvariantCulture).Length;
+        if (type.NumberOf(AvroNames.Precision) is { } precision && digitCount > precision)
         {
             throw new FormatException(
                 $"\"{Encoding.ASCII.GetString(bytes)}\" in quotes means the bytes of a decimal. Write the number without quotes.");
@@ -130,8 +181,16 @@ internal static partial class AvroLogicalText
     public static bool IsTimeOfDay(AvroType type) => type.LogicalType is "time-millis" or "time-micros";
 
     /// <summary>The scale of a decimal; null for other types.</summary>
-    public static int? ScaleOf(AvroType type) =>
-        type.LogicalType == AvroNames.DecimalType && (type.NumberOf(AvroNames.Scale) ?? 0) is >= 0 and <= MaxScale and var scale ? scale : null;
+    public static int? ScaleOf(AvroType type)
+    {
+        if (type.LogicalType != AvroNames.DecimalType)
+        {
+            return null;
+        }
+
+        var scale = type.NumberOf(AvroNames.Scale) ?? 0;
+        return scale is >= 0 and <= MaxScale ? scale : null;
+    }
 
     [GeneratedRegex(@"(?<=:[0-9]{2}:[0-9]{2})\.([0-9]{1,9})[0-9]*")]
     private static partial Regex Fraction();

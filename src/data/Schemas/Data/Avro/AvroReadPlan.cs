@@ -23,7 +23,7 @@ internal enum AvroAction
 }
 
 /// <summary>How data of one type is read as another type, or as itself, by the specification's rules of schema resolution.</summary>
-/// <remarks>The steps do not depend on whether the result is JSON or objects. The reading of a recursive type refers to itself.</remarks>
+/// <remarks>The steps do not depend on whether the result is JSON or objects. The plan of a recursive type refers to itself.</remarks>
 /// <param name="reader">The reader's type. For <see cref="AvroAction.IntoUnion"/> it is the whole union.</param>
 internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
 {
@@ -37,7 +37,7 @@ internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
     public string? Problem { get; set; }
 
     /// <summary>
-    /// One reading for each branch of the writer's union; or a single one for the reader's branch, an array's items, or a map's values.
+    /// One plan for each branch of the writer's union; or a single one for the reader's branch, an array's items, or a map's values.
     /// </summary>
     public AvroReadPlan[] Parts { get; set; } = [];
 

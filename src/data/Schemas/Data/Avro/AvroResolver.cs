@@ -26,12 +26,12 @@ internal sealed class AvroResolver
     public static AvroReadPlan Resolve(AvroType reader, AvroType writer)
     {
         var resolver = new AvroResolver();
-        var first = resolver.Read(reader, writer);
+        var rootPlan = resolver.Read(reader, writer);
         try
         {
-            while (resolver._unfinished.TryDequeue(out var reading))
+            while (resolver._unfinished.TryDequeue(out var plan))
             {
-                resolver.Finish(reading);
+                resolver.Finish(plan);
             }
         }
         catch (Exception exception) when (exception is TimeoutException or InsufficientExecutionStackException)
@@ -39,93 +39,123 @@ internal sealed class AvroResolver
             throw new InvalidSchemaException("The schemas are too large, or nested too deeply, to read data of one with the other.", exception);
         }
 
-        return first;
+        return rootPlan;
     }
 
     private AvroReadPlan Read(AvroType reader, AvroType writer)
     {
-        if (!_readings.TryGetValue((reader, writer), out var reading))
+        if (!_readings.TryGetValue((reader, writer), out var plan))
         {
-            _readings[(reader, writer)] = reading = new AvroReadPlan(reader, writer);
-            _unfinished.Enqueue(reading);
+            plan = new AvroReadPlan(reader, writer);
+            _readings[(reader, writer)] = plan;
+            _unfinished.Enqueue(plan);
         }
 
-        return reading;
+        return plan;
     }
 
-    private void Finish(AvroReadPlan reading)
+    private void Finish(AvroReadPlan plan)
     {
-        var reader = reading.Reader;
-        var writer = reading.Writer;
+        var reader = plan.Reader;
+        var writer = plan.Writer;
         // Count only pairs of different types: the work for a single schema is already bounded by the length of its text.
-        if (reader != writer
-            && (_steps += 1 + reader.Fields.Count + reader.Parts.Count + writer.Fields.Count + writer.Parts.Count + writer.Symbols.Count) > MaxSteps)
+        if (reader != writer)
         {
-            throw new TimeoutException();
+            CountSteps(reader, writer);
         }
 
         if (writer.Kind == AvroKind.Union)
         {
-            reading.Action = AvroAction.FromUnion;
-            reading.Parts = reader == writer
-                ? [.. writer.Parts.Select((branch, i) => IntoUnion(new AvroReadPlan(reader, branch), i))]
-                : [.. writer.Parts.Select(branch => Read(reader, branch))];
+            plan.Action = AvroAction.FromUnion;
+            plan.Parts = PlanWriterBranches(reader, writer);
         }
         else if (reader.Kind == AvroKind.Union)
         {
-            IntoUnion(reading, FindBranch(reader, writer));
+            IntoUnion(plan, FindBranch(reader, writer));
         }
         else if (reader != writer && !AvroResolution.Matches(reader, writer))
         {
-            Fail(reading, $"Data of '{writer.BranchName}' cannot be read as '{reader.BranchName}'.");
+            Fail(plan, $"Data of '{writer.BranchName}' cannot be read as '{reader.BranchName}'.");
         }
         else
         {
-            FinishValue(reading);
+            FinishValue(plan);
         }
     }
 
-    private void FinishValue(AvroReadPlan reading)
+    private void CountSteps(AvroType reader, AvroType writer)
     {
-        var reader = reading.Reader;
-        var writer = reading.Writer;
+        var readerSteps = reader.Fields.Count + reader.Parts.Count;
+        var writerSteps = writer.Fields.Count + writer.Parts.Count + writer.Symbols.Count;
+        _steps += 1 + readerSteps + writerSteps;
+        if (_steps > MaxSteps)
+        {
+            throw new TimeoutException();
+        }
+    }
+
+    private AvroReadPlan[] PlanWriterBranches(AvroType reader, AvroType writer)
+    {
+        if (reader == writer)
+        {
+            // Each branch is read as itself, so no search is needed.
+            return [.. writer.Parts.Select((branch, i) => IntoUnion(new AvroReadPlan(reader, branch), i))];
+        }
+
+        return [.. writer.Parts.Select(branch => Read(reader, branch))];
+    }
+
+    private void FinishValue(AvroReadPlan plan)
+    {
+        var reader = plan.Reader;
+        var writer = plan.Writer;
         switch (writer.Kind)
         {
             case AvroKind.Record:
-                reading.Action = AvroAction.Record;
-                FinishFields(reading);
+                plan.Action = AvroAction.Record;
+                FinishFields(plan);
                 break;
             case AvroKind.Enum:
-                reading.Action = AvroAction.Enum;
-                var other = reader.DefaultSymbol == null ? -1 : reader.FindSymbol(reader.DefaultSymbol);
-                reading.Symbols = [.. writer.Symbols.Select(symbol => reader.HasSymbol(symbol) ? reader.FindSymbol(symbol) : other)];
+                plan.Action = AvroAction.Enum;
+                plan.Symbols = [.. writer.Symbols.Select(symbol => FindSymbolOrDefault(reader, symbol))];
                 break;
             case AvroKind.Fixed:
-                reading.Action = AvroAction.Fixed;
+                plan.Action = AvroAction.Fixed;
                 break;
             case AvroKind.Array or AvroKind.Map:
-                reading.Action = writer.Kind == AvroKind.Array ? AvroAction.Array : AvroAction.Map;
-                reading.Parts = [Read(reader.Parts[0], writer.Parts[0])];
+                plan.Action = writer.Kind == AvroKind.Array ? AvroAction.Array : AvroAction.Map;
+                plan.Parts = [Read(reader.Parts[0], writer.Parts[0])];
                 break;
             default:
-                reading.Action = AvroAction.Primitive;
+                plan.Action = AvroAction.Primitive;
                 break;
         }
     }
 
-    private void FinishFields(AvroReadPlan reading)
+    private static int FindSymbolOrDefault(AvroType reader, string symbol)
     {
-        var reader = reading.Reader;
-        var writer = reading.Writer;
+        var index = reader.FindSymbol(symbol);
+        if (index < 0 && reader.DefaultSymbol != null)
+        {
+            return reader.FindSymbol(reader.DefaultSymbol);
+        }
+
+        return index;
+    }
+
+    private void FinishFields(AvroReadPlan plan)
+    {
+        var reader = plan.Reader;
+        var writer = plan.Writer;
         var targets = new List<AvroFieldTarget>?[writer.Fields.Count];
         var missing = new List<AvroMissingField>();
         foreach (var field in reader.Fields)
         {
             var name = JsonEncodedText.Encode(field.Name);
-            if (field.Aliases.Prepend(field.Name).Select(writer.FieldsByName.GetValueOrDefault).FirstOrDefault(source => source != null)
-                is { } source)
+            if (FindWriterField(writer, field) is { } source)
             {
-                (targets[source.Position] ??= []).Add(new AvroFieldTarget(field, name, Read(field.Type, source.Type)));
+                targets[source.Position] ??= [];
+                targets[source.Position]!.Add(new AvroFieldTarget(field, name, Read(field.Type, source.Type)));
             }
             else if (field.Default != null)
             {
@@ -133,30 +163,44 @@ internal sealed class AvroResolver
             }
             else
             {
-                Fail(reading, $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
+                Fail(plan, $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
                 return;
             }
         }
 
-        reading.Fields = [.. writer.Fields.Select(field => targets[field.Position] is { } taken
-            ? new AvroFieldReadPlan([.. taken])
-            : new AvroFieldReadPlan([], AvroSkipper.Of(field.Type, _skippers)))];
-        reading.Missing = [.. missing];
+        plan.Fields = [.. writer.Fields.Select(field => PlanWriterField(field, targets[field.Position]))];
+        plan.Missing = [.. missing];
     }
 
-    private AvroReadPlan IntoUnion(AvroReadPlan reading, int branch)
+    private static AvroField? FindWriterField(AvroType writer, AvroField readerField)
+    {
+        var names = readerField.Aliases.Prepend(readerField.Name);
+        return names.Select(writer.FieldsByName.GetValueOrDefault).FirstOrDefault(field => field != null);
+    }
+
+    private AvroFieldReadPlan PlanWriterField(AvroField field, List<AvroFieldTarget>? targets)
+    {
+        if (targets is null)
+        {
+            return new AvroFieldReadPlan([], AvroSkipper.Of(field.Type, _skippers));
+        }
+
+        return new AvroFieldReadPlan([.. targets]);
+    }
+
+    private AvroReadPlan IntoUnion(AvroReadPlan plan, int branch)
     {
         if (branch < 0)
         {
-            return Fail(reading, $"No branch of the union reads data of '{reading.Writer.BranchName}'.");
+            return Fail(plan, $"No branch of the union reads data of '{plan.Writer.BranchName}'.");
         }
 
-        var type = reading.Reader.Parts[branch];
-        reading.Action = AvroAction.IntoUnion;
-        reading.Branch = branch;
-        reading.BranchName = JsonEncodedText.Encode(type.BranchName);
-        reading.Parts = [Read(type, reading.Writer)];
-        return reading;
+        var type = plan.Reader.Parts[branch];
+        plan.Action = AvroAction.IntoUnion;
+        plan.Branch = branch;
+        plan.BranchName = JsonEncodedText.Encode(type.BranchName);
+        plan.Parts = [Read(type, plan.Writer)];
+        return plan;
     }
 
     /// <summary>
@@ -165,25 +209,30 @@ internal sealed class AvroResolver
     /// </summary>
     private int FindBranch(AvroType union, AvroType writer)
     {
-        var branches = Enumerable.Range(0, union.Parts.Count)
-            .OrderBy(i => union.Parts[i].Kind != writer.Kind ? 2 : union.Parts[i].BranchName != writer.BranchName ? 1 : 0).ToList();
-        foreach (var i in branches.Where(i => _rules.Allows(union.Parts[i], writer)))
+        var branches = Enumerable.Range(0, union.Parts.Count).OrderBy(i => RankBranch(union.Parts[i], writer)).ToList();
+        var compatibleBranch = branches.FirstOrDefault(i => _rules.Allows(union.Parts[i], writer), defaultValue: -1);
+        if (compatibleBranch >= 0)
         {
-            return i;
+            return compatibleBranch;
         }
 
-        foreach (var i in branches.Where(i => AvroResolution.Matches(union.Parts[i], writer)))
-        {
-            return i;
-        }
-
-        return -1;
+        return branches.FirstOrDefault(i => AvroResolution.Matches(union.Parts[i], writer), defaultValue: -1);
     }
 
-    private static AvroReadPlan Fail(AvroReadPlan reading, string problem)
+    private static int RankBranch(AvroType branch, AvroType writer)
     {
-        reading.Action = AvroAction.Fail;
-        reading.Problem = problem;
-        return reading;
+        if (branch.Kind != writer.Kind)
+        {
+            return 2;
+        }
+
+        return branch.BranchName == writer.BranchName ? 0 : 1;
+    }
+
+    private static AvroReadPlan Fail(AvroReadPlan plan, string problem)
+    {
+        plan.Action = AvroAction.Fail;
+        plan.Problem = problem;
+        return plan;
     }
 }
