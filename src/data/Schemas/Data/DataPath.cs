@@ -10,15 +10,17 @@ internal sealed class DataPath
     /// <summary>The depth is limited because the code is recursive, and because JSON writers accept only 1,000 levels.</summary>
     public const int MaxDepth = SchemaText.MaxDepth;
 
+    private const int NoIndex = -1;
+
     private (string? Name, int Index)[] _steps = new (string?, int)[8];
     private int _depth;
 
-    public void Enter(string name) => Enter(name, -1);
+    public void Enter(string name) => PushSegment(name, NoIndex);
 
-    public void Enter(int index) => Enter(null, index);
+    public void Enter(int index) => PushSegment(name: null, index);
 
     /// <summary>Enters a level that error messages do not show, such as a union branch that the JSON does not name.</summary>
-    public void EnterUnseen() => Enter(null, -1);
+    public void EnterUnseen() => PushSegment(name: null, NoIndex);
 
     public void Leave() => _depth--;
 
@@ -43,7 +45,7 @@ internal sealed class DataPath
         return text.Length == 0 ? "/" : text.ToString();
     }
 
-    private void Enter(string? name, int index)
+    private void PushSegment(string? name, int index)
     {
         if (_depth == MaxDepth)
         {

@@ -9,6 +9,11 @@ namespace Milena.Schemas;
 /// </summary>
 internal readonly struct JsonMembers : IDisposable
 {
+    public const int UnknownField = -1;
+
+    /// <summary>Stands for a member that has a special meaning and is not a field.</summary>
+    public const int SkippedMember = -2;
+
     private readonly int[] _positions;
     private readonly JsonElement[] _values;
 
@@ -21,7 +26,7 @@ internal readonly struct JsonMembers : IDisposable
     public int Count { get; private init; }
 
     /// <param name="find">
-    /// Returns the position of a field by its name: -1 if there is no such field, and -2 for a member with a special meaning, which is skipped.
+    /// Returns the position of a field by its name, or <see cref="UnknownField"/> or <see cref="SkippedMember"/>.
     /// </param>
     /// <exception cref="FormatException">A member is not a field, or a field occurs twice.</exception>
     public static JsonMembers Order(JsonElement json, string type, Func<string, int> find)
@@ -35,16 +40,21 @@ internal readonly struct JsonMembers : IDisposable
         {
             var name = JsonValues.NameOf(member);
             var position = find(name);
-            if (position == -1)
+            if (position == UnknownField)
             {
                 throw new FormatException($"'{type}' has no field '{name}'.");
             }
 
             if (position >= 0)
             {
-                isOrdered &= count == 0 || positions[count - 1] < position;
+                if (count > 0 && position <= positions[count - 1])
+                {
+                    isOrdered = false;
+                }
+
                 positions[count] = position;
-                values[count++] = member.Value;
+                values[count] = member.Value;
+                count++;
             }
         }
 

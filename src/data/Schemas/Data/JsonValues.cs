@@ -16,6 +16,8 @@ internal static class JsonValues
     /// <summary>The longest string that <see cref="Utf8JsonWriter"/> accepts.</summary>
     private const int MaxTextLength = 160_000_000;
 
+    private const int MaxDescribedBytes = 60;
+
     /// <summary>Describes a value for an error message. Long values are shortened.</summary>
     public static string Describe(JsonElement json) => json.ValueKind switch
     {
@@ -23,17 +25,22 @@ internal static class JsonValues
         JsonValueKind.Array => "An array",
         JsonValueKind.Undefined => "Nothing",
         // Avoid GetRawText, which throws for invalid UTF-8.
-        _ when JsonMarshal.GetRawUtf8Value(json) is { Length: > 60 } text => $"{Encoding.UTF8.GetString(text[..60])}…",
+        _ when JsonMarshal.GetRawUtf8Value(json) is { Length: > MaxDescribedBytes } text =>
+            $"{Encoding.UTF8.GetString(text[..MaxDescribedBytes])}…",
         _ => Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(json)),
     };
 
     /// <summary>Reads an integer in any notation, such as 2.0 or 2e3, as programs without integer types write it. A fraction is refused.</summary>
     public static bool TryGetInteger(JsonElement json, out long number)
     {
-        number = 0;
-        return json.ValueKind == JsonValueKind.Number
-            && (json.TryGetInt64(out number)
-                || long.TryParse(JsonMarshal.GetRawUtf8Value(json), NumberStyles.Float, CultureInfo.InvariantCulture, out number));
+        if (json.ValueKind != JsonValueKind.Number)
+        {
+            number = 0;
+            return false;
+        }
+
+        return json.TryGetInt64(out number)
+            || long.TryParse(JsonMarshal.GetRawUtf8Value(json), NumberStyles.Float, CultureInfo.InvariantCulture, out number);
     }
 
     /// <summary>Finds the first member with this name.</summary>
@@ -57,7 +64,13 @@ internal static class JsonValues
     public static ReadOnlySpan<byte> Utf8Of(JsonElement text)
     {
         var raw = JsonMarshal.GetRawUtf8Value(text)[1..^1];
-        return !raw.Contains((byte)'\\') && Utf8.IsValid(raw) ? raw : Encoding.UTF8.GetBytes(TextOf(text));
+        var hasEscapes = raw.Contains((byte)'\\');
+        if (!hasEscapes && Utf8.IsValid(raw))
+        {
+            return raw;
+        }
+
+        return Encoding.UTF8.GetBytes(TextOf(text));
     }
 
     /// <inheritdoc cref="Utf8Of"/>
@@ -90,17 +103,17 @@ internal static class JsonValues
     /// <inheritdoc cref="Utf8Of" path="/exception"/>
     public static void CheckTexts(JsonElement json)
     {
-        var place = new DataPath();
+        var path = new DataPath();
         try
         {
-            Check(json);
+            CheckValue(json);
         }
         catch (FormatException exception)
         {
-            throw place.WithLocation(exception);
+            throw path.WithLocation(exception);
         }
 
-        void Check(JsonElement value)
+        void CheckValue(JsonElement value)
         {
             var parts = value.ValueKind switch
             {
@@ -110,13 +123,14 @@ internal static class JsonValues
             };
             foreach (var (name, part) in parts)
             {
-                place.Enter(name);
-                Check(part);
-                place.Leave();
+                path.Enter(name);
+                CheckValue(part);
+                path.Leave();
             }
 
             if (value.ValueKind == JsonValueKind.String)
             {
+                // Decoding throws if the string is invalid.
                 TextOf(value);
             }
         }
@@ -125,31 +139,44 @@ internal static class JsonValues
     /// <summary>Reads a number, or one of the strings "NaN", "Infinity" and "-Infinity", for which JSON has no numbers.</summary>
     public static bool TryGetDouble(JsonElement json, out double number)
     {
+        if (json.ValueKind == JsonValueKind.Number)
+        {
+            number = json.GetDouble();
+            return double.IsFinite(number);
+        }
+
         number = json.ValueKind switch
         {
-            JsonValueKind.Number => json.GetDouble(),
             JsonValueKind.String when IsText(json, "\"NaN\""u8) => double.NaN,
             JsonValueKind.String when IsText(json, "\"Infinity\""u8) => double.PositiveInfinity,
             JsonValueKind.String when IsText(json, "\"-Infinity\""u8) => double.NegativeInfinity,
             _ => double.MaxValue,
         };
-        return json.ValueKind == JsonValueKind.Number ? double.IsFinite(number) : !double.IsFinite(number);
+        var isNamedValue = !double.IsFinite(number);
+        return isNamedValue;
     }
 
     /// <inheritdoc cref="TryGetDouble"/>
     public static bool TryGetSingle(JsonElement json, out float number)
     {
-        var isNumber = TryGetDouble(json, out var wide);
+        var isNumber = TryGetDouble(json, out var asDouble);
         // Parse the float directly: converting the double would round twice.
-        number = json.ValueKind == JsonValueKind.Number ? json.GetSingle() : (float)wide;
-        return isNumber && float.IsFinite(number) == double.IsFinite(wide);
+        number = json.ValueKind == JsonValueKind.Number ? json.GetSingle() : (float)asDouble;
+        var overflows = float.IsFinite(number) != double.IsFinite(asDouble);
+        return isNumber && !overflows;
     }
 
     /// <summary>Reads bytes from a string in which each character stands for one byte (ISO-8859-1).</summary>
     public static bool TryGetLatin(JsonElement json, out byte[] bytes)
     {
         bytes = [];
-        if (json.ValueKind != JsonValueKind.String || TextOf(json) is not { } text || text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF'))
+        if (json.ValueKind != JsonValueKind.String)
+        {
+            return false;
+        }
+
+        var text = TextOf(json);
+        if (text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF'))
         {
             return false;
         }
@@ -199,7 +226,8 @@ internal static class JsonValues
     {
         CheckLength(bytes.Length);
         var text = ArrayPool<char>.Shared.Rent(bytes.Length);
-        json.WriteStringValue(text.AsSpan(0, Encoding.Latin1.GetChars(bytes, text)));
+        var length = Encoding.Latin1.GetChars(bytes, text);
+        json.WriteStringValue(text.AsSpan(0, length));
         ArrayPool<char>.Shared.Return(text);
     }
 

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Milena.Schemas;
 
 /// <summary>
@@ -12,23 +10,31 @@ internal sealed class JsonIdentity
 
     public int Of(JsonData value)
     {
-        if (_known.TryGetValue(value, out var known))
+        if (_known.TryGetValue(value, out var cached))
         {
-            return known;
+            return cached;
         }
 
         // A key contains the numbers of the value's parts instead of their text, so keys do not grow with the nesting depth.
         var key = value.Kind switch
         {
             JsonKind.Array => $"[{string.Join(',', value.Items.Select(Of))}",
-            JsonKind.Object => $"{{{string.Join(',', value.Members.OrderBy(member => member.Key, StringComparer.Ordinal)
-                .Select(member => $"{Of(JsonData.OfText(member.Key))}:{Of(member.Value)}"))}",
+            JsonKind.Object => "{" + string.Join(',', GetSortedMemberKeys(value)),
             JsonKind.Text => $"\"{value.Text}",
             JsonKind.Number => JsonText.NumberText(value.Text),
             _ => value.Text,
         };
-        ref var number = ref CollectionsMarshal.GetValueRefOrAddDefault(_numbers, key, out var exists);
-        number = exists ? number : _numbers.Count;
-        return _known[value] = number;
+        if (!_numbers.TryGetValue(key, out var number))
+        {
+            number = _numbers.Count + 1;
+            _numbers[key] = number;
+        }
+
+        _known[value] = number;
+        return number;
     }
+
+    private IEnumerable<string> GetSortedMemberKeys(JsonData value) => value.Members
+        .OrderBy(member => member.Key, StringComparer.Ordinal)
+        .Select(member => $"{Of(JsonData.OfText(member.Key))}:{Of(member.Value)}");
 }

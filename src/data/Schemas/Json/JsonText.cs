@@ -49,7 +49,11 @@ internal static class JsonText
                 to.Append('[');
                 for (var i = 0; i < value.Items.Count; i++)
                 {
-                    to.Append(i == 0 ? "" : ",");
+                    if (i > 0)
+                    {
+                        to.Append(',');
+                    }
+
                     Write(to, value.Items[i], sorted);
                 }
 
@@ -58,9 +62,13 @@ internal static class JsonText
             case JsonKind.Object:
                 to.Append('{');
                 var separator = "";
-                foreach (var (name, member) in sorted
-                    ? value.Members.OrderBy(member => member.Key, StringComparer.Ordinal)
-                    : value.Members.AsEnumerable())
+                IEnumerable<KeyValuePair<string, JsonData>> members = value.Members;
+                if (sorted)
+                {
+                    members = members.OrderBy(member => member.Key, StringComparer.Ordinal);
+                }
+
+                foreach (var (name, member) in members)
                 {
                     to.Append(separator);
                     WriteString(to, name);
@@ -82,22 +90,34 @@ internal static class JsonText
         to.Append('"');
         foreach (var c in text)
         {
-            _ = c switch
+            if (FindShortEscape(c) is { } escape)
             {
-                '"' => to.Append("\\\""),
-                '\\' => to.Append("\\\\"),
-                '\b' => to.Append("\\b"),
-                '\t' => to.Append("\\t"),
-                '\n' => to.Append("\\n"),
-                '\f' => to.Append("\\f"),
-                '\r' => to.Append("\\r"),
-                < ' ' => to.Append(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}"),
-                _ => to.Append(c),
-            };
+                to.Append(escape);
+            }
+            else if (c < ' ')
+            {
+                to.Append(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}");
+            }
+            else
+            {
+                to.Append(c);
+            }
         }
 
         to.Append('"');
     }
+
+    private static string? FindShortEscape(char c) => c switch
+    {
+        '"' => "\\\"",
+        '\\' => "\\\\",
+        '\b' => "\\b",
+        '\t' => "\\t",
+        '\n' => "\\n",
+        '\f' => "\\f",
+        '\r' => "\\r",
+        _ => null,
+    };
 
     /// <summary>
     /// A number without a point or exponent stays unchanged. Any other is printed as Java prints a double: <c>1e3</c> becomes <c>1000.0</c>.
@@ -114,18 +134,33 @@ internal static class JsonText
     /// <summary>Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.</summary>
     public static string JavaText(double number)
     {
-        if (!double.IsFinite(number))
+        if (double.IsNaN(number))
         {
-            return double.IsNaN(number) ? "\"NaN\"" : number > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+            return "\"NaN\"";
         }
 
-        return JavaText(number.ToString("E16", CultureInfo.InvariantCulture), number.ToString("R", CultureInfo.InvariantCulture), number == 0);
+        if (double.IsInfinity(number))
+        {
+            return number > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+        }
+
+        var scientific = number.ToString("E16", CultureInfo.InvariantCulture);
+        var shortest = number.ToString("R", CultureInfo.InvariantCulture);
+        return JavaText(scientific, shortest, isZero: number == 0);
     }
 
     /// <summary>Formats a number like Java's <c>Float.toString</c>.</summary>
-    public static string JavaText(float number) => float.IsFinite(number)
-        ? JavaText(number.ToString("E8", CultureInfo.InvariantCulture), number.ToString("R", CultureInfo.InvariantCulture), number == 0)
-        : JavaText((double)number);
+    public static string JavaText(float number)
+    {
+        if (!float.IsFinite(number))
+        {
+            return JavaText((double)number);
+        }
+
+        var scientific = number.ToString("E8", CultureInfo.InvariantCulture);
+        var shortest = number.ToString("R", CultureInfo.InvariantCulture);
+        return JavaText(scientific, shortest, isZero: number == 0);
+    }
 
     private static string JavaText(string scientific, string shortest, bool isZero)
     {
@@ -144,13 +179,30 @@ internal static class JsonText
             exponent++;
         }
 
-        return sign + exponent switch
+        return sign + PlaceDecimalPoint(digits, exponent);
+    }
+
+    private static string PlaceDecimalPoint(string digits, int exponent)
+    {
+        // Java uses scientific notation below 0.001, and from 10,000,000 on.
+        if (exponent is < -3 or >= 7)
         {
-            < -3 or >= 7 => $"{digits[0]}.{(digits.Length > 1 ? digits[1..] : "0")}E{exponent.ToString(CultureInfo.InvariantCulture)}",
-            < 0 => $"0.{new string('0', -exponent - 1)}{digits}",
-            _ when digits.Length <= exponent + 1 => $"{digits.PadRight(exponent + 1, '0')}.0",
-            _ => $"{digits[..(exponent + 1)]}.{digits[(exponent + 1)..]}",
-        };
+            var fraction = digits.Length > 1 ? digits[1..] : "0";
+            return $"{digits[0]}.{fraction}E{exponent.ToString(CultureInfo.InvariantCulture)}";
+        }
+
+        if (exponent < 0)
+        {
+            return $"0.{new string('0', -exponent - 1)}{digits}";
+        }
+
+        var integerDigits = exponent + 1;
+        if (digits.Length <= integerDigits)
+        {
+            return $"{digits.PadRight(integerDigits, '0')}.0";
+        }
+
+        return $"{digits[..integerDigits]}.{digits[integerDigits..]}";
     }
 
     private static JsonData ReadValue(ref Utf8JsonReader reader)

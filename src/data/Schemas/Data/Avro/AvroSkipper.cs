@@ -16,12 +16,13 @@ internal sealed class AvroSkipper
         _kind = type.Kind;
         _size = type.Kind switch
         {
-            AvroKind.Float => 4,
-            AvroKind.Double => 8,
+            AvroKind.Float => sizeof(float),
+            AvroKind.Double => sizeof(double),
             AvroKind.Enum => type.Symbols.Count,
             _ => type.Size,
         };
-        _parts = new AvroSkipper[type.Kind == AvroKind.Record ? type.Fields.Count : type.Parts.Count];
+        var partCount = type.Kind == AvroKind.Record ? type.Fields.Count : type.Parts.Count;
+        _parts = new AvroSkipper[partCount];
     }
 
     private bool HasFixedSize => _kind is AvroKind.Float or AvroKind.Double or AvroKind.Fixed && _size > 0;
@@ -33,23 +34,25 @@ internal sealed class AvroSkipper
     {
         // Use a queue instead of recursion, because types that refer to each other can form a long chain.
         var unfinished = new Queue<AvroType>();
-        var first = For(type);
+        var root = GetOrQueueSkipper(type);
         while (unfinished.TryDequeue(out var next))
         {
             var parts = skippers[next]._parts;
             for (var i = 0; i < parts.Length; i++)
             {
-                parts[i] = For(next.Kind == AvroKind.Record ? next.Fields[i].Type : next.Parts[i]);
+                var partType = next.Kind == AvroKind.Record ? next.Fields[i].Type : next.Parts[i];
+                parts[i] = GetOrQueueSkipper(partType);
             }
         }
 
-        return first;
+        return root;
 
-        AvroSkipper For(AvroType part)
+        AvroSkipper GetOrQueueSkipper(AvroType part)
         {
             if (!skippers.TryGetValue(part, out var skipper))
             {
-                skippers[part] = skipper = new AvroSkipper(part);
+                skipper = new AvroSkipper(part);
+                skippers[part] = skipper;
                 unfinished.Enqueue(part);
             }
 
@@ -79,10 +82,17 @@ internal sealed class AvroSkipper
             case AvroKind.Float or AvroKind.Double or AvroKind.Fixed:
                 return _size > 0 ? data.TryReadFixed(_size, out _) : data.TryReadNull();
             case AvroKind.Union:
-                return data.TryReadBranch(_parts.Length, out var branch)
-                    && (_parts[branch]._kind == AvroKind.Null
-                        ? data.TryReadNull()
-                        : depth < DataPath.MaxDepth && _parts[branch].TrySkip(ref data, depth + 1));
+                if (!data.TryReadBranch(_parts.Length, out var branch))
+                {
+                    return false;
+                }
+
+                if (_parts[branch]._kind == AvroKind.Null)
+                {
+                    return data.TryReadNull();
+                }
+
+                return depth < DataPath.MaxDepth && _parts[branch].TrySkip(ref data, depth + 1);
             case AvroKind.Record:
                 return TrySkipFields(ref data, depth + 1);
             default:
@@ -140,7 +150,13 @@ internal sealed class AvroSkipper
 
             for (var i = 0; i < count; i++)
             {
-                if ((_kind == AvroKind.Map && !data.TryReadString(out _)) || !item.TrySkip(ref data, depth))
+                // A map's entry begins with its key.
+                if (_kind == AvroKind.Map && !data.TryReadString(out _))
+                {
+                    return false;
+                }
+
+                if (!item.TrySkip(ref data, depth))
                 {
                     return false;
                 }

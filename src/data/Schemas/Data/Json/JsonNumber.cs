@@ -8,6 +8,10 @@ internal readonly record struct JsonNumber(double Double, decimal? Exact) : ICom
 {
     private const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
 
+    // The decimal type would round numbers that are longer or smaller than this.
+    private const int MaxExactLength = 28;
+    private const double MinExactMagnitude = 1e-9;
+
     public bool IsWhole => Exact is { } exact ? exact == decimal.Truncate(exact) : double.IsInteger(Double);
 
     public static JsonNumber Of(JsonElement number) => Of(number.GetRawText());
@@ -15,20 +19,31 @@ internal readonly record struct JsonNumber(double Double, decimal? Exact) : ICom
     public static JsonNumber Of(string json)
     {
         var number = double.Parse(json, Style, CultureInfo.InvariantCulture);
-        // The decimal type would round numbers that are longer or smaller than this.
-        var isExact = json.Length <= 28 && (number == 0 || Math.Abs(number) >= 1e-9)
-            && decimal.TryParse(json, Style, CultureInfo.InvariantCulture, out var exact) ? (decimal?)exact : null;
-        return new JsonNumber(number, isExact);
+        var isLargeEnough = number == 0 || Math.Abs(number) >= MinExactMagnitude;
+        var fitsDecimal = json.Length <= MaxExactLength && isLargeEnough;
+        if (fitsDecimal && decimal.TryParse(json, Style, CultureInfo.InvariantCulture, out var exact))
+        {
+            return new JsonNumber(number, exact);
+        }
+
+        return new JsonNumber(number, Exact: null);
     }
 
-    public int CompareTo(JsonNumber other) =>
-        Exact is { } exact && other.Exact is { } otherExact ? exact.CompareTo(otherExact) : Double.CompareTo(other.Double);
+    public int CompareTo(JsonNumber other)
+    {
+        if (Exact is { } exact && other.Exact is { } otherExact)
+        {
+            return exact.CompareTo(otherExact);
+        }
+
+        return Double.CompareTo(other.Double);
+    }
 
     public bool IsMultipleOf(JsonNumber divisor)
     {
-        if (Exact is { } exact && divisor.Exact is { } by && by != 0)
+        if (Exact is { } exact && divisor.Exact is { } exactDivisor && exactDivisor != 0)
         {
-            return exact % by == 0;
+            return exact % exactDivisor == 0;
         }
 
         var quotient = Double / divisor.Double;
@@ -36,7 +51,13 @@ internal readonly record struct JsonNumber(double Double, decimal? Exact) : ICom
     }
 
     /// <summary>Equal values have the same string, such as 1, 1.0 and 10e-1.</summary>
-    public override string ToString() => Exact is { } exact
-        ? exact.ToString("0.############################", CultureInfo.InvariantCulture)
-        : Double.ToString("R", CultureInfo.InvariantCulture);
+    public override string ToString()
+    {
+        if (Exact is { } exact)
+        {
+            return exact.ToString("0.############################", CultureInfo.InvariantCulture);
+        }
+
+        return Double.ToString("R", CultureInfo.InvariantCulture);
+    }
 }

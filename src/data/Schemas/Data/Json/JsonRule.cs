@@ -123,7 +123,7 @@ internal sealed class JsonPattern
     private readonly Regex? _regex;
 
     /// <summary>Whether matching takes time proportional to the length of the string. Other patterns have a timeout.</summary>
-    public bool IsLinear => _regex?.Options.HasFlag(RegexOptions.NonBacktracking) != false;
+    public bool IsLinear => _regex is null || _regex.Options.HasFlag(RegexOptions.NonBacktracking);
 
     public JsonPattern(string text)
     {
@@ -145,18 +145,23 @@ internal sealed class JsonPattern
     }
 
     /// <exception cref="FormatException">The pattern is not understood, or takes too long.</exception>
-    public bool IsMatch(string text) => IsMatch(text, mayRepeat: true);
+    public bool IsMatch(string text) => IsMatch(text, retriesOnTimeout: true);
 
-    private bool IsMatch(string text, bool mayRepeat)
+    private bool IsMatch(string text, bool retriesOnTimeout)
     {
+        if (_regex is null)
+        {
+            throw new FormatException($"The pattern '{_text}' of the schema is not understood.");
+        }
+
         try
         {
-            return _regex?.IsMatch(text) ?? throw new FormatException($"The pattern '{_text}' of the schema is not understood.");
+            return _regex.IsMatch(text);
         }
-        catch (RegexMatchTimeoutException) when (mayRepeat)
+        catch (RegexMatchTimeoutException) when (retriesOnTimeout)
         {
-            // The timeout goes by the clock, so a pause of the process may have caused it.
-            return IsMatch(text, mayRepeat: false);
+            // The timeout measures wall-clock time, so a pause of the process may have caused it.
+            return IsMatch(text, retriesOnTimeout: false);
         }
         catch (RegexMatchTimeoutException exception)
         {
@@ -179,28 +184,20 @@ internal sealed class JsonPattern
             var c = pattern[i];
             if (c == '\\' && i + 1 < pattern.Length)
             {
-                var escape = pattern[++i];
-                text.Append((escape, isInClass) switch
-                {
-                    ('d', true) => "0-9",
-                    ('d', false) => "[0-9]",
-                    ('D', false) => "[^0-9]",
-                    ('w', true) => "a-zA-Z0-9_",
-                    ('w', false) => "[a-zA-Z0-9_]",
-                    ('W', false) => "[^a-zA-Z0-9_]",
-                    _ => $"\\{escape}",
-                });
+                i++;
+                text.Append(TranslateEscape(pattern[i], isInClass));
                 continue;
             }
 
-            text.Append((c, isInClass) switch
+            text.Append(TranslateCharacter(c, isInClass));
+            if (c == '[')
             {
-                ('$', false) => "\\z",
-                // In .NET, this bracket could begin a character class subtraction.
-                ('[', true) => "\\[",
-                _ => c.ToString(),
-            });
-            isInClass = isInClass ? c != ']' : c == '[';
+                isInClass = true;
+            }
+            else if (c == ']')
+            {
+                isInClass = false;
+            }
         }
 
         foreach (var (name, category) in Categories)
@@ -210,4 +207,23 @@ internal sealed class JsonPattern
 
         return text.ToString();
     }
+
+    private static string TranslateEscape(char escape, bool isInClass) => escape switch
+    {
+        'd' when isInClass => "0-9",
+        'd' => "[0-9]",
+        'D' when !isInClass => "[^0-9]",
+        'w' when isInClass => "a-zA-Z0-9_",
+        'w' => "[a-zA-Z0-9_]",
+        'W' when !isInClass => "[^a-zA-Z0-9_]",
+        _ => $"\\{escape}",
+    };
+
+    private static string TranslateCharacter(char c, bool isInClass) => c switch
+    {
+        '$' when !isInClass => "\\z",
+        // In .NET, this bracket could begin a character class subtraction.
+        '[' when isInClass => "\\[",
+        _ => c.ToString(),
+    };
 }

@@ -13,27 +13,28 @@ internal sealed class JsonRules(JsonSchemaDocument document)
     public static JsonRule Read(JsonSchemaDocument document, JsonData root)
     {
         var rules = new JsonRules(document);
-        var first = rules.Of(root);
+        var rootRule = rules.Of(root);
         while (rules._unread.TryDequeue(out var next))
         {
-            rules.Read(next.Schema, next.Rule);
+            rules.ReadKeywords(next.Schema, next.Rule);
         }
 
-        return first;
+        return rootRule;
     }
 
     private JsonRule Of(JsonData schema)
     {
         if (!_rules.TryGetValue(schema, out var rule))
         {
-            _rules[schema] = rule = new JsonRule();
+            rule = new JsonRule();
+            _rules[schema] = rule;
             _unread.Enqueue((schema, rule));
         }
 
         return rule;
     }
 
-    private void Read(JsonData schema, JsonRule rule)
+    private void ReadKeywords(JsonData schema, JsonRule rule)
     {
         rule.IsNothing = schema.IsFalse;
         var target = document.TargetOf(schema);
@@ -43,30 +44,79 @@ internal sealed class JsonRules(JsonSchemaDocument document)
             return;
         }
 
-        rule.AllOf = [.. ListOf(schema["allOf"]), .. new[] { target, document.DynamicTargetOf(schema) }.OfType<JsonData>().Select(Of)];
+        ReadCombiningKeywords(schema, target, rule);
+        ReadTypeKeywords(schema, rule);
+        ReadNumbers(schema, rule);
+        ReadStringKeywords(schema, rule);
+        ReadItems(schema, rule);
+        ReadProperties(schema, rule);
+    }
+
+    private void ReadCombiningKeywords(JsonData schema, JsonData? referenceTarget, JsonRule rule)
+    {
+        var allOf = ListOf(schema["allOf"]).ToList();
+        if (referenceTarget != null)
+        {
+            allOf.Add(Of(referenceTarget));
+        }
+
+        if (document.DynamicTargetOf(schema) is { } dynamicTarget)
+        {
+            allOf.Add(Of(dynamicTarget));
+        }
+
+        rule.AllOf = [.. allOf];
         rule.AnyOf = ListOf(schema["anyOf"]);
         rule.OneOf = ListOf(schema["oneOf"]);
         rule.Not = One(schema["not"]);
-        (rule.If, rule.Then, rule.Else) = (One(schema["if"]), One(schema["then"]), One(schema["else"]));
-        rule.Types = (schema["type"] is { Kind: JsonKind.Array } types ? types.Items : [schema["type"] ?? JsonData.Null])
-            .Aggregate(JsonTypes.None, (all, type) =>
-                all | (Enum.TryParse<JsonTypes>(type.Text, ignoreCase: true, out var jsonTypes) && type.Kind == JsonKind.Text
-                    ? jsonTypes
-                    : JsonTypes.None));
+        rule.If = One(schema["if"]);
+        rule.Then = One(schema["then"]);
+        rule.Else = One(schema["else"]);
+    }
+
+    private static void ReadTypeKeywords(JsonData schema, JsonRule rule)
+    {
+        rule.Types = ParseTypes(schema["type"] ?? JsonData.Null);
         if (rule.Types == JsonTypes.Number && schema.TextOf("connect.type") == "bytes")
         {
             // Confluent's converter declares Connect's decimals as numbers, but by default writes their bytes as Base64 strings.
             rule.Types |= JsonTypes.String;
         }
 
-        rule.Enum = schema["enum"] is { Kind: JsonKind.Array } values ? [.. values.Items.Select(KeyOf)] : null;
-        rule.Const = schema["const"] is { } value ? KeyOf(value) : null;
-        ReadNumbers(schema, rule);
+        if (schema["enum"] is { Kind: JsonKind.Array } values)
+        {
+            rule.Enum = [.. values.Items.Select(KeyOf)];
+        }
+
+        if (schema["const"] is { } value)
+        {
+            rule.Const = KeyOf(value);
+        }
+    }
+
+    private static JsonTypes ParseTypes(JsonData nameOrNames)
+    {
+        var names = nameOrNames.Kind == JsonKind.Array ? nameOrNames.Items : [nameOrNames];
+        var types = JsonTypes.None;
+        foreach (var name in names)
+        {
+            if (name.Kind == JsonKind.Text && Enum.TryParse<JsonTypes>(name.Text, ignoreCase: true, out var type))
+            {
+                types |= type;
+            }
+        }
+
+        return types;
+    }
+
+    private static void ReadStringKeywords(JsonData schema, JsonRule rule)
+    {
         rule.MinLength = CountOf(schema, "minLength", 0);
         rule.MaxLength = CountOf(schema, "maxLength", double.PositiveInfinity);
-        rule.Pattern = schema.TextOf("pattern") is { } pattern ? new JsonPattern(pattern) : null;
-        ReadItems(schema, rule);
-        ReadProperties(schema, rule);
+        if (schema.TextOf("pattern") is { } pattern)
+        {
+            rule.Pattern = new JsonPattern(pattern);
+        }
     }
 
     private static void ReadNumbers(JsonData schema, JsonRule rule)
@@ -74,17 +124,28 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.Minimum = NumberOf(schema["minimum"]);
         rule.Maximum = NumberOf(schema["maximum"]);
         rule.MultipleOf = NumberOf(schema["multipleOf"]);
-        // In draft 4, these keywords are booleans that make the bound exclusive.
-        rule.ExclusiveMinimum = schema["exclusiveMinimum"]?.IsTrue == true ? rule.Minimum : NumberOf(schema["exclusiveMinimum"]);
-        rule.ExclusiveMaximum = schema["exclusiveMaximum"]?.IsTrue == true ? rule.Maximum : NumberOf(schema["exclusiveMaximum"]);
+        rule.ExclusiveMinimum = ReadExclusiveBound(schema["exclusiveMinimum"], rule.Minimum);
+        rule.ExclusiveMaximum = ReadExclusiveBound(schema["exclusiveMaximum"], rule.Maximum);
     }
+
+    /// <summary>In draft 4, the keyword is a boolean that makes the inclusive bound exclusive.</summary>
+    private static JsonNumber? ReadExclusiveBound(JsonData? keyword, JsonNumber? inclusiveBound) =>
+        keyword is { IsTrue: true } ? inclusiveBound : NumberOf(keyword);
 
     private void ReadItems(JsonData schema, JsonRule rule)
     {
         // Up to draft 2019-09, a list under "items" means what "prefixItems" means in later drafts.
-        var isList = schema["items"] is { Kind: JsonKind.Array };
-        rule.FirstItems = ListOf(isList ? schema["items"] : schema["prefixItems"]);
-        rule.Items = One(isList ? schema["additionalItems"] : schema["items"]);
+        if (schema["items"] is { Kind: JsonKind.Array })
+        {
+            rule.FirstItems = ListOf(schema["items"]);
+            rule.Items = One(schema["additionalItems"]);
+        }
+        else
+        {
+            rule.FirstItems = ListOf(schema["prefixItems"]);
+            rule.Items = One(schema["items"]);
+        }
+
         rule.Contains = One(schema["contains"]);
         rule.MinContains = CountOf(schema, "minContains", 1);
         rule.MaxContains = CountOf(schema, "maxContains", double.PositiveInfinity);
@@ -104,12 +165,20 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.MinProperties = CountOf(schema, "minProperties", 0);
         rule.MaxProperties = CountOf(schema, "maxProperties", double.PositiveInfinity);
         rule.Required = NamesOf(schema["required"]);
+        ReadDependencyKeywords(schema, rule);
+    }
+
+    private void ReadDependencyKeywords(JsonData schema, JsonRule rule)
+    {
         // Up to draft 7, both kinds of dependencies share one keyword.
-        var dependencies = MapOf(schema["dependencies"]).ToLookup(member => member.Value.Kind == JsonKind.Array);
-        rule.DependentRequired = MapOf(schema["dependentRequired"]).Concat(dependencies[true])
-            .DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => NamesOf(member.Value));
-        rule.DependentSchemas = MapOf(schema["dependentSchemas"]).Concat(dependencies[false])
-            .DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => Of(member.Value));
+        var legacyNames = MapOf(schema["dependencies"]).Where(member => member.Value.Kind == JsonKind.Array);
+        var legacySchemas = MapOf(schema["dependencies"]).Where(member => member.Value.Kind != JsonKind.Array);
+        rule.DependentRequired = MapOf(schema["dependentRequired"]).Concat(legacyNames)
+            .DistinctBy(member => member.Key)
+            .ToDictionary(member => member.Key, member => NamesOf(member.Value));
+        rule.DependentSchemas = MapOf(schema["dependentSchemas"]).Concat(legacySchemas)
+            .DistinctBy(member => member.Key)
+            .ToDictionary(member => member.Key, member => Of(member.Value));
     }
 
     private JsonRule? One(JsonData? schema) => schema == null ? null : Of(schema);
@@ -118,13 +187,19 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private static IEnumerable<KeyValuePair<string, JsonData>> MapOf(JsonData? map) => map?.Members ?? [];
 
-    private static string[] NamesOf(JsonData? names) => names is { Kind: JsonKind.Array }
-        ? [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()]
-        : [];
+    private static string[] NamesOf(JsonData? names)
+    {
+        if (names is not { Kind: JsonKind.Array })
+        {
+            return [];
+        }
+
+        return [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()];
+    }
 
     private static JsonNumber? NumberOf(JsonData? value) => value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
 
-    private static double CountOf(JsonData schema, string keyword, double otherwise) => JsonSchemaDocument.NumberOf(schema[keyword]) ?? otherwise;
+    private static double CountOf(JsonData schema, string keyword, double defaultValue) => JsonSchemaDocument.NumberOf(schema[keyword]) ?? defaultValue;
 
     private static string KeyOf(JsonData value)
     {

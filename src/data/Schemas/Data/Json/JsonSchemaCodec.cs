@@ -56,11 +56,11 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
     }
 
-    private static void Copy(JsonElement json, Utf8JsonWriter to)
+    private static void Copy(JsonElement json, Utf8JsonWriter writer)
     {
         try
         {
-            json.WriteTo(to);
+            json.WriteTo(writer);
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {

@@ -13,6 +13,9 @@ internal sealed class JsonValidation(long length)
     /// <summary>The steps that a backtracking pattern is charged for each microsecond that it runs.</summary>
     private const int StepsInMicrosecond = 10;
 
+    /// <summary>How many characters of a value are compared or matched in one step.</summary>
+    private const int CharactersPerStep = 16;
+
     /// <summary>A match that takes longer is timed a second time.</summary>
     private const int SlowMatchMicroseconds = 1000;
 
@@ -41,8 +44,8 @@ internal sealed class JsonValidation(long length)
         }
     }
 
-    /// <param name="seen">Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.</param>
-    private bool Check(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    /// <param name="evaluated">Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.</param>
+    private bool Check(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         Spend(1);
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -55,20 +58,22 @@ internal sealed class JsonValidation(long length)
             return Fail($"nothing is allowed here (false)");
         }
 
-        var own = rule.UnevaluatedItems != null || rule.UnevaluatedProperties != null ? new JsonEvaluated() : seen;
-        if (!CheckTypes(rule, value) || !CheckValue(rule, value, own) || !CheckCombinations(rule, value, own))
+        // An "unevaluated…" keyword sees only what its own schema evaluates.
+        var hasUnevaluatedKeyword = rule.UnevaluatedItems != null || rule.UnevaluatedProperties != null;
+        var ruleEvaluated = hasUnevaluatedKeyword ? new JsonEvaluated() : evaluated;
+        if (!CheckTypes(rule, value) || !CheckValue(rule, value, ruleEvaluated) || !CheckCombinations(rule, value, ruleEvaluated))
         {
             return false;
         }
 
-        if (own != seen)
+        if (hasUnevaluatedKeyword)
         {
-            if (!CheckUnseen(rule, value, own!))
+            if (!CheckUnseen(rule, value, ruleEvaluated!))
             {
                 return false;
             }
 
-            seen?.Add(own!);
+            evaluated?.Add(ruleEvaluated!);
         }
 
         return true;
@@ -85,7 +90,8 @@ internal sealed class JsonValidation(long length)
             JsonValueKind.Object => JsonTypes.Object,
             _ => JsonTypes.Number,
         };
-        if (type == JsonTypes.Number && (rule.Types & (JsonTypes.Number | JsonTypes.Integer)) == JsonTypes.Integer && JsonNumber.Of(value).IsWhole)
+        var allowsOnlyIntegers = (rule.Types & (JsonTypes.Number | JsonTypes.Integer)) == JsonTypes.Integer;
+        if (type == JsonTypes.Number && allowsOnlyIntegers && JsonNumber.Of(value).IsWhole)
         {
             type = JsonTypes.Integer;
         }
@@ -101,32 +107,62 @@ internal sealed class JsonValidation(long length)
         }
 
         var key = KeyOf(value);
-        return rule.Enum?.Contains(key) == false ? Fail($"{JsonValues.Describe(value)} is none of the allowed values (enum)")
-            : rule.Const == null || rule.Const == key || Fail($"{JsonValues.Describe(value)} is not the only allowed value (const)");
+        if (rule.Enum != null && !rule.Enum.Contains(key))
+        {
+            return Fail($"{JsonValues.Describe(value)} is none of the allowed values (enum)");
+        }
+
+        if (rule.Const != null && rule.Const != key)
+        {
+            return Fail($"{JsonValues.Describe(value)} is not the only allowed value (const)");
+        }
+
+        return true;
     }
 
-    private bool CheckValue(JsonRule rule, JsonElement value, JsonEvaluated? seen) => value.ValueKind switch
+    private bool CheckValue(JsonRule rule, JsonElement value, JsonEvaluated? evaluated) => value.ValueKind switch
     {
         JsonValueKind.Number => CheckNumber(rule, value),
         JsonValueKind.String => CheckText(rule, value),
-        JsonValueKind.Array => CheckItems(rule, value, seen),
-        JsonValueKind.Object => CheckProperties(rule, value, seen),
+        JsonValueKind.Array => CheckItems(rule, value, evaluated),
+        JsonValueKind.Object => CheckProperties(rule, value, evaluated),
         _ => true,
     };
 
     private bool CheckNumber(JsonRule rule, JsonElement value)
     {
-        if (rule.Minimum == null && rule.Maximum == null && rule.ExclusiveMinimum == null && rule.ExclusiveMaximum == null && rule.MultipleOf == null)
+        if (rule is { Minimum: null, Maximum: null, ExclusiveMinimum: null, ExclusiveMaximum: null, MultipleOf: null })
         {
             return true;
         }
 
         var number = JsonNumber.Of(value);
-        return (rule.Minimum is not { } minimum || number.CompareTo(minimum) >= 0 || Fail($"{value} is less than {minimum} (minimum)"))
-            && (rule.Maximum is not { } maximum || number.CompareTo(maximum) <= 0 || Fail($"{value} is more than {maximum} (maximum)"))
-            && (rule.ExclusiveMinimum is not { } above || number.CompareTo(above) > 0 || Fail($"{value} is not more than {above} (exclusiveMinimum)"))
-            && (rule.ExclusiveMaximum is not { } below || number.CompareTo(below) < 0 || Fail($"{value} is not less than {below} (exclusiveMaximum)"))
-            && (rule.MultipleOf is not { } divisor || number.IsMultipleOf(divisor) || Fail($"{value} is no multiple of {divisor} (multipleOf)"));
+        if (rule.Minimum is { } minimum && number.CompareTo(minimum) < 0)
+        {
+            return Fail($"{value} is less than {minimum} (minimum)");
+        }
+
+        if (rule.Maximum is { } maximum && number.CompareTo(maximum) > 0)
+        {
+            return Fail($"{value} is more than {maximum} (maximum)");
+        }
+
+        if (rule.ExclusiveMinimum is { } lowerBound && number.CompareTo(lowerBound) <= 0)
+        {
+            return Fail($"{value} is not more than {lowerBound} (exclusiveMinimum)");
+        }
+
+        if (rule.ExclusiveMaximum is { } upperBound && number.CompareTo(upperBound) >= 0)
+        {
+            return Fail($"{value} is not less than {upperBound} (exclusiveMaximum)");
+        }
+
+        if (rule.MultipleOf is { } divisor && !number.IsMultipleOf(divisor))
+        {
+            return Fail($"{value} is no multiple of {divisor} (multipleOf)");
+        }
+
+        return true;
     }
 
     private bool CheckText(JsonRule rule, JsonElement value)
@@ -139,54 +175,68 @@ internal sealed class JsonValidation(long length)
         var text = JsonValues.TextOf(value);
         // JSON Schema counts code points, so a surrogate pair counts as one character.
         var length = text.Length - text.Count(char.IsLowSurrogate);
-        return CheckCount(length, rule.MinLength, rule.MaxLength, "characters", "minLength", "maxLength")
-            && (rule.Pattern == null || Matches(rule.Pattern, text)
-                || Fail($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)"));
+        if (!CheckCount(length, rule.MinLength, rule.MaxLength, "characters", "minLength", "maxLength"))
+        {
+            return false;
+        }
+
+        if (rule.Pattern != null && !Matches(rule.Pattern, text))
+        {
+            return Fail($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)");
+        }
+
+        return true;
     }
 
-    private bool CheckItems(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    private bool CheckItems(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         if (!CheckCount(value.GetArrayLength(), rule.MinItems, rule.MaxItems, "items", "minItems", "maxItems"))
         {
             return false;
         }
 
-        var unique = rule.HasUniqueItems ? new HashSet<string>() : null;
+        var itemKeys = rule.HasUniqueItems ? new HashSet<string>() : null;
         var index = 0;
-        var contained = 0;
+        var containsMatches = 0;
         foreach (var item in value.EnumerateArray())
         {
             _place.Enter(index);
             var itemRule = index < rule.FirstItems.Length ? rule.FirstItems[index] : rule.Items;
             if (itemRule != null)
             {
-                seen?.Items.Add(index);
+                evaluated?.Items.Add(index);
                 if (!Check(itemRule, item, null))
                 {
                     return false;
                 }
             }
 
-            if (unique?.Add(KeyOf(item)) == false)
+            if (itemKeys != null && !itemKeys.Add(KeyOf(item)))
             {
                 return Fail($"{JsonValues.Describe(item)} stands more than once (uniqueItems)");
             }
 
             if (rule.Contains != null && Tries(rule.Contains, item, null))
             {
-                contained++;
-                seen?.Items.Add(index);
+                containsMatches++;
+                evaluated?.Items.Add(index);
             }
 
             _place.Leave();
             index++;
         }
 
-        return rule.Contains == null
-            || CheckCount(contained, rule.MinContains, rule.MaxContains, "items of the kind that it must contain", "contains", "maxContains");
+        if (rule.Contains == null)
+        {
+            return true;
+        }
+
+        return CheckCount(
+            containsMatches, rule.MinContains, rule.MaxContains,
+            "items of the kind that it must contain", "contains", "maxContains");
     }
 
-    private bool CheckProperties(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    private bool CheckProperties(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         if (!CheckCount(value.GetPropertyCount(), rule.MinProperties, rule.MaxProperties, "properties", "minProperties", "maxProperties"))
         {
@@ -197,7 +247,12 @@ internal sealed class JsonValidation(long length)
         {
             var name = JsonValues.NameOf(member);
             _place.Enter(name);
-            if (!CheckProperty(rule, name, member.Value, seen) || (rule.PropertyNames != null && !CheckName(rule.PropertyNames, name)))
+            if (!CheckProperty(rule, name, member.Value, evaluated))
+            {
+                return false;
+            }
+
+            if (rule.PropertyNames != null && !CheckName(rule.PropertyNames, name))
             {
                 return false;
             }
@@ -205,13 +260,13 @@ internal sealed class JsonValidation(long length)
             _place.Leave();
         }
 
-        return CheckPresence(rule, value, seen);
+        return CheckPresence(rule, value, evaluated);
     }
 
-    private bool CheckProperty(JsonRule rule, string name, JsonElement value, JsonEvaluated? seen)
+    private bool CheckProperty(JsonRule rule, string name, JsonElement value, JsonEvaluated? evaluated)
     {
-        var isKnown = rule.Properties.TryGetValue(name, out var property);
-        if (isKnown && !Check(property!, value, null))
+        var isEvaluated = rule.Properties.TryGetValue(name, out var property);
+        if (isEvaluated && !Check(property!, value, null))
         {
             return false;
         }
@@ -220,7 +275,7 @@ internal sealed class JsonValidation(long length)
         {
             if (Matches(pattern, name))
             {
-                isKnown = true;
+                isEvaluated = true;
                 if (!Check(patternRule, value, null))
                 {
                     return false;
@@ -228,18 +283,23 @@ internal sealed class JsonValidation(long length)
             }
         }
 
-        if (!isKnown && rule.AdditionalProperties is { } additional)
+        if (!isEvaluated && rule.AdditionalProperties is { } additional)
         {
-            isKnown = true;
-            if (additional.IsNothing ? !Fail($"the schema has no such property (additionalProperties)") : !Check(additional, value, null))
+            isEvaluated = true;
+            if (additional.IsNothing)
+            {
+                return Fail($"the schema has no such property (additionalProperties)");
+            }
+
+            if (!Check(additional, value, null))
             {
                 return false;
             }
         }
 
-        if (isKnown)
+        if (isEvaluated)
         {
-            seen?.Properties.Add(name);
+            evaluated?.Properties.Add(name);
         }
 
         return true;
@@ -251,15 +311,16 @@ internal sealed class JsonValidation(long length)
         return Check(rule, json.RootElement, null);
     }
 
-    private bool CheckPresence(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    private bool CheckPresence(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
-        if (rule.Required.Length + rule.DependentRequired.Count + rule.DependentSchemas.Count == 0)
+        var constraintCount = rule.Required.Length + rule.DependentRequired.Count + rule.DependentSchemas.Count;
+        if (constraintCount == 0)
         {
             return true;
         }
 
         var names = value.EnumerateObject().Select(JsonValues.NameOf).ToHashSet();
-        Spend(rule.Required.Length + rule.DependentRequired.Count + rule.DependentSchemas.Count);
+        Spend(constraintCount);
         foreach (var name in rule.Required)
         {
             if (!names.Contains(name))
@@ -278,7 +339,7 @@ internal sealed class JsonValidation(long length)
 
         foreach (var (name, dependent) in rule.DependentSchemas)
         {
-            if (names.Contains(name) && !Check(dependent, value, seen))
+            if (names.Contains(name) && !Check(dependent, value, evaluated))
             {
                 return false;
             }
@@ -287,24 +348,31 @@ internal sealed class JsonValidation(long length)
         return true;
     }
 
-    private bool CheckCombinations(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    private bool CheckCombinations(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         foreach (var part in rule.AllOf)
         {
-            if (!Check(part, value, seen))
+            if (!Check(part, value, evaluated))
             {
                 return false;
             }
         }
 
-        if (rule.AnyOf.Length > 0 && CountOf(rule.AnyOf, value, seen, enough: seen == null ? 1 : int.MaxValue) == 0)
+        // Every matching alternative counts for an "unevaluated…" keyword. Without one, the first match is enough.
+        var anyOfLimit = evaluated == null ? 1 : int.MaxValue;
+        if (rule.AnyOf.Length > 0 && CountOf(rule.AnyOf, value, evaluated, anyOfLimit) == 0)
         {
             return Fail($"{JsonValues.Describe(value)} fits none of the alternatives (anyOf)");
         }
 
-        if (rule.OneOf.Length > 0 && CountOf(rule.OneOf, value, seen, enough: 2) is not 1 and var fitting)
+        if (rule.OneOf.Length > 0)
         {
-            return Fail($"{JsonValues.Describe(value)} fits {(fitting == 0 ? "none" : "several")} of the alternatives (oneOf)");
+            var matches = CountOf(rule.OneOf, value, evaluated, stopAt: 2);
+            if (matches != 1)
+            {
+                var quantity = matches == 0 ? "none" : "several";
+                return Fail($"{JsonValues.Describe(value)} fits {quantity} of the alternatives (oneOf)");
+            }
         }
 
         if (rule.Not != null && Tries(rule.Not, value, null))
@@ -312,10 +380,17 @@ internal sealed class JsonValidation(long length)
             return Fail($"{JsonValues.Describe(value)} is what is not allowed (not)");
         }
 
-        return rule.If == null || (Tries(rule.If, value, seen) ? rule.Then : rule.Else) is not { } consequence || Check(consequence, value, seen);
+        if (rule.If == null)
+        {
+            return true;
+        }
+
+        var meetsCondition = Tries(rule.If, value, evaluated);
+        var consequence = meetsCondition ? rule.Then : rule.Else;
+        return consequence == null || Check(consequence, value, evaluated);
     }
 
-    private bool CheckUnseen(JsonRule rule, JsonElement value, JsonEvaluated seen)
+    private bool CheckUnseen(JsonRule rule, JsonElement value, JsonEvaluated evaluated)
     {
         if (rule.UnevaluatedItems != null && value.ValueKind == JsonValueKind.Array)
         {
@@ -323,12 +398,14 @@ internal sealed class JsonValidation(long length)
             foreach (var item in value.EnumerateArray())
             {
                 _place.Enter(index);
-                if (seen.Items.Add(index++) && !Check(rule.UnevaluatedItems, item, null))
+                var wasUnevaluated = evaluated.Items.Add(index);
+                if (wasUnevaluated && !Check(rule.UnevaluatedItems, item, null))
                 {
                     return false;
                 }
 
                 _place.Leave();
+                index++;
             }
         }
 
@@ -338,7 +415,8 @@ internal sealed class JsonValidation(long length)
             {
                 var name = JsonValues.NameOf(member);
                 _place.Enter(name);
-                if (seen.Properties.Add(name) && !Check(rule.UnevaluatedProperties, member.Value, null))
+                var wasUnevaluated = evaluated.Properties.Add(name);
+                if (wasUnevaluated && !Check(rule.UnevaluatedProperties, member.Value, null))
                 {
                     return false;
                 }
@@ -350,41 +428,56 @@ internal sealed class JsonValidation(long length)
         return true;
     }
 
-    private int CountOf(JsonRule[] rules, JsonElement value, JsonEvaluated? seen, int enough)
+    private int CountOf(JsonRule[] rules, JsonElement value, JsonEvaluated? evaluated, int stopAt)
     {
-        var fitting = 0;
+        var matches = 0;
         foreach (var rule in rules)
         {
-            fitting += Tries(rule, value, seen) ? 1 : 0;
-            if (fitting >= enough)
+            if (Tries(rule, value, evaluated))
+            {
+                matches++;
+            }
+
+            if (matches >= stopAt)
             {
                 break;
             }
         }
 
-        return fitting;
+        return matches;
     }
 
     /// <summary>Checks a value against a rule without reporting a failure as a problem.</summary>
-    private bool Tries(JsonRule rule, JsonElement value, JsonEvaluated? seen)
+    private bool Tries(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         var depth = _place.Depth;
-        var own = seen == null ? null : new JsonEvaluated();
+        var ruleEvaluated = evaluated == null ? null : new JsonEvaluated();
         _silent++;
-        var isValid = Check(rule, value, own);
+        var isValid = Check(rule, value, ruleEvaluated);
         _silent--;
         _place.LeaveTo(depth);
         if (isValid)
         {
-            seen?.Add(own!);
+            evaluated?.Add(ruleEvaluated!);
         }
 
         return isValid;
     }
 
-    private bool CheckCount(int count, double minimum, double maximum, string things, string minimumRule, string maximumRule) =>
-        (count >= minimum || Fail($"there are {count} {things} instead of at least {minimum} ({minimumRule})"))
-        && (count <= maximum || Fail($"there are {count} {things} instead of at most {maximum} ({maximumRule})"));
+    private bool CheckCount(int count, double minimum, double maximum, string unit, string minKeyword, string maxKeyword)
+    {
+        if (count < minimum)
+        {
+            return Fail($"there are {count} {unit} instead of at least {minimum} ({minKeyword})");
+        }
+
+        if (count > maximum)
+        {
+            return Fail($"there are {count} {unit} instead of at most {maximum} ({maxKeyword})");
+        }
+
+        return true;
+    }
 
     private void Spend(long steps)
     {
@@ -398,13 +491,13 @@ internal sealed class JsonValidation(long length)
     /// <summary>Charges steps in proportion to the value's length, which is what comparing it costs.</summary>
     private string KeyOf(JsonElement value)
     {
-        Spend(JsonMarshal.GetRawUtf8Value(value).Length / 16);
+        Spend(JsonMarshal.GetRawUtf8Value(value).Length / CharactersPerStep);
         return JsonEquality.KeyOf(value);
     }
 
     private bool Matches(JsonPattern pattern, string text)
     {
-        Spend(1 + (text.Length / 16));
+        Spend(1 + (text.Length / CharactersPerStep));
         if (pattern.IsLinear)
         {
             return pattern.IsMatch(text);
@@ -428,6 +521,7 @@ internal sealed class JsonValidation(long length)
         return (isMatch, (long)Stopwatch.GetElapsedTime(start).TotalMicroseconds);
     }
 
+    /// <returns>Always false, as the result of the failed check.</returns>
     private bool Fail([InterpolatedStringHandlerArgument("")] ref ProblemText problem)
     {
         if (_silent == 0)
@@ -444,10 +538,13 @@ internal sealed class JsonValidation(long length)
     {
         private DefaultInterpolatedStringHandler _text;
 
-        public ProblemText(int literalLength, int formattedCount, JsonValidation validation, out bool isRead)
+        public ProblemText(int literalLength, int formattedCount, JsonValidation validation, out bool shouldFormat)
         {
-            isRead = validation._silent == 0;
-            _text = isRead ? new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture) : default;
+            shouldFormat = validation._silent == 0;
+            if (shouldFormat)
+            {
+                _text = new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture);
+            }
         }
 
         public string Text => _text.ToStringAndClear();

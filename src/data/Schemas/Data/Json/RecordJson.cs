@@ -30,21 +30,29 @@ internal static class RecordJson
     {
         json = Trim(json);
         byte[]? repaired = null;
-        for (var at = 0; at < json.Length && json[at..].IndexOf((byte)'\\') is >= 0 and var distance;)
+        var position = 0;
+        while (position < json.Length)
         {
-            at += distance;
-            var unit = EscapeAt(json, at);
-            if (char.IsSurrogatePair(unit, EscapeAt(json, at + EscapeLength)))
+            var distance = json[position..].IndexOf((byte)'\\');
+            if (distance < 0)
             {
-                at += EscapeLength;
+                break;
             }
-            else if (char.IsSurrogate(unit))
+
+            position += distance;
+            var codeUnit = EscapeAt(json, position);
+            if (char.IsSurrogatePair(codeUnit, EscapeAt(json, position + EscapeLength)))
             {
-                "\\uFFFD"u8.CopyTo((repaired ??= json.ToArray()).AsSpan(at));
+                position += EscapeLength;
+            }
+            else if (char.IsSurrogate(codeUnit))
+            {
+                repaired ??= json.ToArray();
+                "\\uFFFD"u8.CopyTo(repaired.AsSpan(position));
             }
 
             // The character after a backslash may be a backslash too.
-            at += 2;
+            position += 2;
         }
 
         return repaired is null ? json : repaired;
@@ -54,13 +62,24 @@ internal static class RecordJson
     public static ReadOnlyMemory<byte> Repair(byte[] json)
     {
         var repaired = Repair(json.AsSpan());
-        return json.AsSpan().Overlaps(repaired, out var start) ? json.AsMemory(start, repaired.Length) : repaired.ToArray();
+        if (json.AsSpan().Overlaps(repaired, out var start))
+        {
+            return json.AsMemory(start, repaired.Length);
+        }
+
+        return repaired.ToArray();
     }
 
     /// <summary>The character of the escape <c>\uXXXX</c> at this position; 0 if there is none.</summary>
-    private static char EscapeAt(ReadOnlySpan<byte> json, int at) =>
-        at + EscapeLength <= json.Length && json[at..].StartsWith("\\u"u8)
-            && ushort.TryParse(json.Slice(at + 2, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit)
-            ? (char)unit
-            : '\0';
+    private static char EscapeAt(ReadOnlySpan<byte> json, int position)
+    {
+        if (position + EscapeLength > json.Length || !json[position..].StartsWith("\\u"u8))
+        {
+            return '\0';
+        }
+
+        var hexDigits = json.Slice(position + 2, 4);
+        var isHex = ushort.TryParse(hexDigits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit);
+        return isHex ? (char)unit : '\0';
+    }
 }

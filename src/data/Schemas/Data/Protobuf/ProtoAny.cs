@@ -5,6 +5,10 @@ namespace Milena.Schemas;
 /// <summary>google.protobuf.Any: a message of any type, with the URL of the type as field 1 and its data as field 2.</summary>
 internal static class ProtoAny
 {
+    public const int TypeUrlField = 1;
+    public const int ValueField = 2;
+
+    /// <returns>The URL of the type.</returns>
     public static string Read(ReadOnlySpan<byte> data, out ReadOnlySpan<byte> value)
     {
         var url = "";
@@ -25,11 +29,11 @@ internal static class ProtoAny
             {
                 throw new FormatException("The message of any type is damaged.");
             }
-            else if (number == 1)
+            else if (number == TypeUrlField)
             {
                 url = Encoding.UTF8.GetString(content);
             }
-            else if (number == 2)
+            else if (number == ValueField)
             {
                 value = content;
             }

@@ -7,6 +7,7 @@ internal static class ProtoChecker
 {
     /// <summary>Up to this many required fields are tracked without an allocation.</summary>
     private const int MaxOnStack = 256;
+    private const int BitsPerWord = 64;
 
     public static ProtoCompatibility Check(ProtoShape shape, ReadOnlySpan<byte> data, int depth = 0)
     {
@@ -15,9 +16,15 @@ internal static class ProtoChecker
             return ProtoCompatibility.Damaged;
         }
 
-        var required = shape.Required.Length;
-        Span<ulong> seen = required <= MaxOnStack ? stackalloc ulong[MaxOnStack / 64] : new ulong[(required / 64) + 1];
-        seen.Clear();
+        var requiredCount = shape.Required.Length;
+        // One bit for each required field, which is set when the field occurs.
+        Span<ulong> presentBits = stackalloc ulong[MaxOnStack / BitsPerWord];
+        if (requiredCount > MaxOnStack)
+        {
+            presentBits = new ulong[(requiredCount / BitsPerWord) + 1];
+        }
+
+        presentBits.Clear();
         var decoder = new ProtoDecoder(data);
         var result = ProtoCompatibility.Complete;
         while (!decoder.IsAtEnd)
@@ -38,26 +45,30 @@ internal static class ProtoChecker
                 continue;
             }
 
-            var value = CheckValue(field, wire, ref decoder, depth);
-            result = value > result ? value : result;
-            if (result == ProtoCompatibility.Damaged)
+            var fieldResult = CheckValue(field, wire, ref decoder, depth);
+            if (fieldResult == ProtoCompatibility.Damaged)
             {
-                return result;
+                return ProtoCompatibility.Damaged;
             }
 
-            if (field.RequiredIndex is >= 0 and var index)
+            if (fieldResult == ProtoCompatibility.Incomplete)
             {
-                seen[index / 64] |= 1UL << (index % 64);
+                result = ProtoCompatibility.Incomplete;
+            }
+
+            if (field.RequiredIndex >= 0)
+            {
+                presentBits[field.RequiredIndex / BitsPerWord] |= 1UL << (field.RequiredIndex % BitsPerWord);
             }
         }
 
-        var count = 0;
-        foreach (var bits in seen)
+        var presentCount = 0;
+        foreach (var bits in presentBits)
         {
-            count += System.Numerics.BitOperations.PopCount(bits);
+            presentCount += System.Numerics.BitOperations.PopCount(bits);
         }
 
-        return count < required ? ProtoCompatibility.Incomplete : result;
+        return presentCount < requiredCount ? ProtoCompatibility.Incomplete : result;
     }
 
     private static ProtoCompatibility CheckValue(ProtoFieldShape field, ProtoWire wire, ref ProtoDecoder decoder, int depth)
@@ -76,23 +87,25 @@ internal static class ProtoChecker
         {
             ProtoKind.String => Utf8.IsValid(content) ? ProtoCompatibility.Complete : ProtoCompatibility.Damaged,
             ProtoKind.Bytes => ProtoCompatibility.Complete,
-            ProtoKind.Message or ProtoKind.Group => field.Message == null ? ProtoCompatibility.Complete : Check(field.Message, content, depth + 1),
-            _ => IsPacked(field.Wire, content) ? ProtoCompatibility.Complete : ProtoCompatibility.Damaged,
+            ProtoKind.Message or ProtoKind.Group when field.Message != null => Check(field.Message, content, depth + 1),
+            // A message of an unknown type cannot be checked.
+            ProtoKind.Message or ProtoKind.Group => ProtoCompatibility.Complete,
+            _ => IsPacked(field.Wire, content),
         };
     }
 
-    private static bool IsPacked(ProtoWire wire, ReadOnlySpan<byte> content)
+    private static ProtoCompatibility IsPacked(ProtoWire wire, ReadOnlySpan<byte> content)
     {
         var decoder = new ProtoDecoder(content);
         while (!decoder.IsAtEnd)
         {
             if (!decoder.TryReadBits(wire, out _))
             {
-                return false;
+                return ProtoCompatibility.Damaged;
             }
         }
 
-        return true;
+        return ProtoCompatibility.Complete;
     }
 }
 

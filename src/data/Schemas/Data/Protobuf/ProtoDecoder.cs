@@ -8,24 +8,29 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
     /// <summary>The maximum nesting of messages, the same as in other libraries.</summary>
     public const int MaxDepth = 100;
 
+    /// <summary>A varint has up to ten bytes with seven bits each.</summary>
+    private const int MaxVarintBits = 70;
+
     private readonly ReadOnlySpan<byte> _data = data;
 
     public int At { get; private set; } = at;
 
     public readonly bool IsAtEnd => At == _data.Length;
 
+    /// <summary>Reads a tag: a varint with the wire type in its lowest three bits, and the field number above.</summary>
     public bool TryReadTag(out int number, out ProtoWire wire)
     {
         var isRead = TryReadVarint(out var tag);
         number = (int)(tag >> 3);
         wire = (ProtoWire)(tag & 7);
-        return isRead && tag <= uint.MaxValue && number > 0 && wire <= ProtoWire.Fixed32;
+        var isValidTag = tag <= uint.MaxValue && number > 0 && wire <= ProtoWire.Fixed32;
+        return isRead && isValidTag;
     }
 
     public bool TryReadVarint(out ulong value)
     {
         value = 0;
-        for (var shift = 0; shift < 70 && At < _data.Length; shift += 7)
+        for (var shift = 0; shift < MaxVarintBits && At < _data.Length; shift += 7)
         {
             var next = _data[At++];
             value |= (ulong)(next & 0x7F) << shift;
@@ -47,13 +52,21 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
             return TryReadVarint(out bits);
         }
 
-        var length = wire == ProtoWire.Fixed32 ? 4 : 8;
+        var length = wire == ProtoWire.Fixed32 ? sizeof(uint) : sizeof(ulong);
         if (_data.Length - At < length)
         {
             return false;
         }
 
-        bits = length == 4 ? BinaryPrimitives.ReadUInt32LittleEndian(_data[At..]) : BinaryPrimitives.ReadUInt64LittleEndian(_data[At..]);
+        if (wire == ProtoWire.Fixed32)
+        {
+            bits = BinaryPrimitives.ReadUInt32LittleEndian(_data[At..]);
+        }
+        else
+        {
+            bits = BinaryPrimitives.ReadUInt64LittleEndian(_data[At..]);
+        }
+
         At += length;
         return true;
     }
@@ -87,22 +100,24 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 
     /// <summary>Skips the value of a field of any wire type, after its tag has been read.</summary>
     /// <param name="depth">The depth of the message that holds the field.</param>
-    public bool TrySkip(int number, ProtoWire wire, int depth) =>
-        wire is ProtoWire.Length or ProtoWire.StartGroup
-            ? TryReadContent(number, wire, depth, out _)
-            : wire != ProtoWire.EndGroup && TryReadBits(wire, out _);
+    public bool TrySkip(int number, ProtoWire wire, int depth) => wire switch
+    {
+        ProtoWire.Length or ProtoWire.StartGroup => TryReadContent(number, wire, depth, out _),
+        ProtoWire.EndGroup => false,
+        _ => TryReadBits(wire, out _),
+    };
 
     private bool TrySkipGroup(int number, int depth, out int end)
     {
         end = At;
-        while (depth <= MaxDepth && TryReadTag(out var inner, out var wire))
+        while (depth <= MaxDepth && TryReadTag(out var innerNumber, out var wire))
         {
             if (wire == ProtoWire.EndGroup)
             {
-                return inner == number;
+                return innerNumber == number;
             }
 
-            if (!TrySkip(inner, wire, depth))
+            if (!TrySkip(innerNumber, wire, depth))
             {
                 return false;
             }

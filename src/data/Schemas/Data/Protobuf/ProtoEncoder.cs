@@ -6,6 +6,8 @@ namespace Milena.Schemas;
 /// <summary>Writes Protobuf's binary encoding into its own buffer, because the length of a message must be filled in before its content.</summary>
 internal sealed class ProtoEncoder : IDisposable
 {
+    private const int MaxVarintBytes = 10;
+
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(1024);
     private int _length;
 
@@ -13,7 +15,7 @@ internal sealed class ProtoEncoder : IDisposable
 
     public void WriteTag(int number, ProtoWire wire) => WriteVarint(((ulong)number << 3) | (ulong)wire);
 
-    public void WriteVarint(ulong value) => _length += EncodeVarint(value, Reserve(10));
+    public void WriteVarint(ulong value) => _length += EncodeVarint(value, Reserve(MaxVarintBytes));
 
     /// <summary>A scalar in its encoding.</summary>
     public void WriteBits(ProtoWire wire, ulong bits)
@@ -24,13 +26,13 @@ internal sealed class ProtoEncoder : IDisposable
         }
         else if (wire == ProtoWire.Fixed32)
         {
-            BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), (uint)bits);
-            _length += 4;
+            BinaryPrimitives.WriteUInt32LittleEndian(Reserve(sizeof(uint)), (uint)bits);
+            _length += sizeof(uint);
         }
         else
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(Reserve(8), bits);
-            _length += 8;
+            BinaryPrimitives.WriteUInt64LittleEndian(Reserve(sizeof(ulong)), bits);
+            _length += sizeof(ulong);
         }
     }
 
@@ -52,27 +54,29 @@ internal sealed class ProtoEncoder : IDisposable
     {
         // Most lengths take one byte.
         Reserve(1);
-        return ++_length;
+        _length++;
+        return _length;
     }
 
     public void End(int start)
     {
         var length = _length - start;
-        var size = 1;
+        var prefixBytes = 1;
         for (var rest = length >> 7; rest > 0; rest >>= 7)
         {
-            size++;
+            prefixBytes++;
         }
 
-        if (size > 1)
+        if (prefixBytes > 1)
         {
-            Reserve(size - 1);
-            _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + size - 1));
+            // Only one byte was left for the length, so the content has to move.
+            Reserve(prefixBytes - 1);
+            _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + prefixBytes - 1));
         }
 
         // Written in place: going back to append the length could grow the buffer, which keeps only the bytes before that position.
-        EncodeVarint((ulong)length, _buffer.AsSpan(start - 1, size));
-        _length += size - 1;
+        EncodeVarint((ulong)length, _buffer.AsSpan(start - 1, prefixBytes));
+        _length += prefixBytes - 1;
     }
 
     /// <summary>Keeps the first bytes, up to this length, and discards the rest.</summary>
@@ -102,7 +106,8 @@ internal sealed class ProtoEncoder : IDisposable
                 throw new FormatException("The data would have more than 2 GiB.");
             }
 
-            var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(Array.MaxLength, Math.Max(2L * _buffer.Length, (long)_length + length)));
+            var capacity = Math.Max(2L * _buffer.Length, (long)_length + length);
+            var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(Array.MaxLength, capacity));
             Written.CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;

@@ -8,22 +8,32 @@ namespace Milena.Schemas;
 /// </summary>
 internal static class ProtoFieldMasks
 {
+    private const int PathsField = 1;
+
     /// <exception cref="FormatException">A path cannot be written in this form.</exception>
     public static string TextOf(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
     {
-        using var found = ProtoOccurrences.Find(shape, data, depth);
+        using var occurrences = ProtoOccurrences.Find(shape, data, depth);
         var text = new StringBuilder();
-        for (var i = 0; i < found.Count; i++)
+        for (var i = 0; i < occurrences.Count; i++)
         {
-            var decoder = new ProtoDecoder(data, found.StartOf(i));
+            var decoder = new ProtoDecoder(data, occurrences.StartOf(i));
             decoder.TryReadTag(out var number, out var wire);
             decoder.TryReadContent(number, wire, depth, out var content);
             var path = Encoding.UTF8.GetString(content);
             var name = ProtoDescriptors.JsonNameOf(path);
             // Refuse a path that would be read back as a different path.
-            text.Append(i > 0 ? "," : "").Append(PathOf(name) == path && !path.Contains(',', StringComparison.Ordinal)
-                ? name
-                : throw new FormatException($"The path '{path}' has no form in JSON."));
+            if (PathOf(name) != path || path.Contains(',', StringComparison.Ordinal))
+            {
+                throw new FormatException($"The path '{path}' has no form in JSON.");
+            }
+
+            if (i > 0)
+            {
+                text.Append(',');
+            }
+
+            text.Append(name);
         }
 
         return text.ToString();
@@ -32,14 +42,19 @@ internal static class ProtoFieldMasks
     /// <exception cref="FormatException">A path has underscores.</exception>
     public static void Write(ProtoEncoder to, string text)
     {
-        foreach (var name in text.Length == 0 ? [] : text.Split(','))
+        if (text.Length == 0)
+        {
+            return;
+        }
+
+        foreach (var name in text.Split(','))
         {
             if (name.Contains('_', StringComparison.Ordinal))
             {
                 throw new FormatException($"The path '{name}' has an underscore; in JSON the next letter is a capital instead.");
             }
 
-            to.WriteTag(1, ProtoWire.Length);
+            to.WriteTag(PathsField, ProtoWire.Length);
             to.WriteContent(Encoding.UTF8.GetBytes(PathOf(name)));
         }
     }

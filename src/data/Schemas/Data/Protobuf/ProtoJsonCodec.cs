@@ -13,22 +13,24 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
 
     public void Write(JsonElement json, IBufferWriter<byte> destination)
     {
-        var place = new DataPath();
-        using var to = new ProtoEncoder();
+        var path = new DataPath();
+        using var encoder = new ProtoEncoder();
         try
         {
-            new Value(_shapes, to, place).Write(_shape, json, 0);
+            new Value(_shapes, encoder, path).Write(_shape, json, 0);
         }
         catch (FormatException exception)
         {
-            throw place.WithLocation(exception);
+            throw path.WithLocation(exception);
         }
 
-        destination.Write(to.Written);
+        destination.Write(encoder.Written);
     }
 
-    private sealed class Value(ProtoShapes shapes, ProtoEncoder to, DataPath place)
+    private sealed class Value(ProtoShapes shapes, ProtoEncoder encoder, DataPath path)
     {
+        private const int MaxFieldsInError = 20;
+
         public void Write(ProtoShape shape, JsonElement json, int depth)
         {
             if (depth > ProtoDecoder.MaxDepth)
@@ -39,28 +41,19 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             switch (shape.Form)
             {
                 case ProtoForm.Timestamp:
-                    ProtoTimes.WriteTimestamp(to, TextOf(shape, json));
+                    ProtoTimes.WriteTimestamp(encoder, TextOf(shape, json));
                     break;
                 case ProtoForm.Duration:
-                    ProtoTimes.WriteDuration(to, TextOf(shape, json));
+                    ProtoTimes.WriteDuration(encoder, TextOf(shape, json));
                     break;
                 case ProtoForm.FieldMask:
-                    ProtoFieldMasks.Write(to, TextOf(shape, json));
+                    ProtoFieldMasks.Write(encoder, TextOf(shape, json));
                     break;
                 case ProtoForm.OnlyField:
                     WriteField(shape.Fields[0], json, depth);
                     break;
                 case ProtoForm.AnyJson:
-                    // The numbers of the fields: null, number, string, bool, struct, list.
-                    WriteField(shape.Find(json.ValueKind switch
-                    {
-                        JsonValueKind.Null => 1,
-                        JsonValueKind.Number => 2,
-                        JsonValueKind.String => 3,
-                        JsonValueKind.True or JsonValueKind.False => 4,
-                        JsonValueKind.Object => 5,
-                        _ => 6,
-                    })!, json, depth);
+                    WriteField(shape.Find(GetValueFieldNumber(json.ValueKind))!, json, depth);
                     break;
                 case ProtoForm.Any:
                     WriteAny(json, depth);
@@ -70,6 +63,17 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                     break;
             }
         }
+
+        /// <summary>The field of google.protobuf.Value that holds this kind of JSON.</summary>
+        private static int GetValueFieldNumber(JsonValueKind kind) => kind switch
+        {
+            JsonValueKind.Null => 1,
+            JsonValueKind.Number => 2,
+            JsonValueKind.String => 3,
+            JsonValueKind.True or JsonValueKind.False => 4,
+            JsonValueKind.Object => 5,
+            _ => 6,
+        };
 
         private static string TextOf(ProtoShape shape, JsonElement json)
         {
@@ -99,27 +103,29 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
 
             var url = JsonValues.TextOf(typeName);
-            to.WriteTag(1, ProtoWire.Length);
-            to.WriteContent(JsonValues.Utf8Of(typeName));
-            var before = to.Written.Length;
-            to.WriteTag(2, ProtoWire.Length);
-            var start = to.Begin();
-            if (ProtoAny.Find(shapes, url) is { Form: ProtoForm.Fields } type)
+            encoder.WriteTag(ProtoAny.TypeUrlField, ProtoWire.Length);
+            encoder.WriteContent(JsonValues.Utf8Of(typeName));
+            var lengthWithoutValue = encoder.Written.Length;
+            encoder.WriteTag(ProtoAny.ValueField, ProtoWire.Length);
+            var start = encoder.Begin();
+            var type = ProtoAny.Find(shapes, url);
+            if (type is { Form: ProtoForm.Fields })
             {
-                WriteFields(type, json, depth + 1, name => name == "@type" ? -2 : type.Find(name));
+                WriteFields(type, json, depth + 1, name => name == "@type" ? JsonMembers.SkippedMember : type.Find(name));
             }
             else
             {
-                WriteAnyValue(ProtoAny.Find(shapes, url), url, json, depth);
+                WriteAnyValue(type, url, json, depth);
             }
 
-            if (to.Written.Length == start)
+            // Empty bytes are the default, which is not written.
+            if (encoder.Written.Length == start)
             {
-                to.Truncate(before);
+                encoder.Truncate(lengthWithoutValue);
             }
             else
             {
-                to.End(start);
+                encoder.End(start);
             }
         }
 
@@ -128,61 +134,65 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
         {
             if (!JsonValues.TryGetMember(json, "value", out var value) || json.GetPropertyCount() != 2)
             {
-                throw new FormatException(
-                    $"A message of the type '{url}' has '@type' and 'value' alone"
-                    + $"{(type == null ? ", because the schema does not know its fields" : "")}.");
+                var reason = type == null ? ", because the schema does not know its fields" : "";
+                throw new FormatException($"A message of the type '{url}' has '@type' and 'value' alone{reason}.");
             }
 
-            place.Enter("value");
+            path.Enter("value");
             if (type == null)
             {
-                to.WriteRaw(BytesOf(value));
+                encoder.WriteRaw(BytesOf(value));
             }
             else
             {
                 Write(type, value, depth + 1);
             }
 
-            place.Leave();
+            path.Leave();
         }
 
-        private void WriteFields(ProtoShape shape, JsonElement json, int depth, Func<string, int> find)
+        private void WriteFields(ProtoShape shape, JsonElement json, int depth, Func<string, int> findField)
         {
             if (json.ValueKind != JsonValueKind.Object)
             {
                 throw new FormatException($"{JsonValues.Describe(json)} is no message '{shape.Name}'.");
             }
 
-            using var members = JsonMembers.Order(json, shape.Name, find);
-            var required = 0;
-            var oneOfs = shape.HasOneOfs ? new HashSet<int>() : null;
+            using var members = JsonMembers.Order(json, shape.Name, findField);
+            var requiredFieldsPresent = 0;
+            var usedOneOfs = shape.HasOneOfs ? new HashSet<int>() : null;
             for (var i = 0; i < members.Count; i++)
             {
                 var field = shape.Fields[members.PositionOf(i)];
-                if (members[i].ValueKind == JsonValueKind.Null && (field.IsRepeated || !field.AcceptsNull))
+                if (members[i].ValueKind == JsonValueKind.Null && !CanHoldNull(field))
                 {
                     // Null means that the field is not set.
                     continue;
                 }
 
-                place.Enter(field.Name);
-                if (field.OneOf >= 0 && !oneOfs!.Add(field.OneOf))
+                path.Enter(field.Name);
+                if (field.OneOf >= 0 && !usedOneOfs!.Add(field.OneOf))
                 {
                     throw new FormatException("Another field of the same oneof is set as well.");
                 }
 
-                required += field.IsRequired ? 1 : 0;
+                if (field.IsRequired)
+                {
+                    requiredFieldsPresent++;
+                }
+
                 WriteField(field, members[i], depth);
-                place.Leave();
+                path.Leave();
             }
 
-            if (required < shape.Required.Length)
+            if (requiredFieldsPresent < shape.Required.Length)
             {
-                throw new FormatException(
-                    $"A required field of '{shape.Name}' is missing: "
-                    + $"it needs {string.Join(", ", shape.Required.Take(20).Select(field => field.Name))}.");
+                var names = string.Join(", ", shape.Required.Take(MaxFieldsInError).Select(field => field.Name));
+                throw new FormatException($"A required field of '{shape.Name}' is missing: it needs {names}.");
             }
         }
+
+        private static bool CanHoldNull(ProtoFieldShape field) => !field.IsRepeated && field.AcceptsNull;
 
         private void WriteField(ProtoFieldShape field, JsonElement json, int depth)
         {
@@ -215,29 +225,29 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             var start = 0;
             if (field.IsPacked)
             {
-                to.WriteTag(field.Number, ProtoWire.Length);
-                start = to.Begin();
+                encoder.WriteTag(field.Number, ProtoWire.Length);
+                start = encoder.Begin();
             }
 
             var index = 0;
             foreach (var item in json.EnumerateArray())
             {
-                place.Enter(index++);
+                path.Enter(index++);
                 if (field.IsPacked)
                 {
-                    to.WriteBits(field.Wire, ProtoScalars.Parse(field, item));
+                    encoder.WriteBits(field.Wire, ProtoScalars.Parse(field, item));
                 }
                 else
                 {
                     WriteValue(field, item, depth, isWrittenAlways: true);
                 }
 
-                place.Leave();
+                path.Leave();
             }
 
             if (field.IsPacked)
             {
-                to.End(start);
+                encoder.End(start);
             }
         }
 
@@ -253,23 +263,26 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             foreach (var member in json.EnumerateObject())
             {
                 var key = JsonValues.NameOf(member);
-                place.Enter(key);
-                to.WriteTag(field.Number, ProtoWire.Length);
-                var start = to.Begin();
-                if (keyField.Kind == ProtoKind.String)
-                {
-                    to.WriteTag(1, ProtoWire.Length);
-                    to.WriteContent(System.Text.Encoding.UTF8.GetBytes(key));
-                }
-                else
-                {
-                    to.WriteTag(1, keyField.Wire);
-                    to.WriteBits(keyField.Wire, ProtoScalars.ParseKey(keyField, key));
-                }
-
+                path.Enter(key);
+                encoder.WriteTag(field.Number, ProtoWire.Length);
+                var start = encoder.Begin();
+                WriteMapKey(keyField, key);
                 WriteValue(valueField, member.Value, depth + 1, isWrittenAlways: true);
-                to.End(start);
-                place.Leave();
+                encoder.End(start);
+                path.Leave();
+            }
+        }
+
+        private void WriteMapKey(ProtoFieldShape keyField, string key)
+        {
+            encoder.WriteTag(keyField.Number, keyField.Wire);
+            if (keyField.Kind == ProtoKind.String)
+            {
+                encoder.WriteContent(System.Text.Encoding.UTF8.GetBytes(key));
+            }
+            else
+            {
+                encoder.WriteBits(keyField.Wire, ProtoScalars.ParseKey(keyField, key));
             }
         }
 
@@ -284,19 +297,17 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 var bits = ProtoScalars.Parse(field, json);
                 if (bits != 0 || isWrittenAlways)
                 {
-                    to.WriteTag(field.Number, field.Wire);
-                    to.WriteBits(field.Wire, bits);
+                    encoder.WriteTag(field.Number, field.Wire);
+                    encoder.WriteBits(field.Wire, bits);
                 }
             }
             else
             {
-                var content = field.Kind == ProtoKind.Bytes ? BytesOf(json)
-                    : json.ValueKind == JsonValueKind.String ? JsonValues.Utf8Of(json)
-                    : throw new FormatException($"{JsonValues.Describe(json)} is no string.");
+                var content = field.Kind == ProtoKind.Bytes ? BytesOf(json) : RequireUtf8String(json);
                 if (content.Length > 0 || isWrittenAlways)
                 {
-                    to.WriteTag(field.Number, ProtoWire.Length);
-                    to.WriteContent(content);
+                    encoder.WriteTag(field.Number, ProtoWire.Length);
+                    encoder.WriteContent(content);
                 }
             }
         }
@@ -304,17 +315,27 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
         private void WriteMessage(ProtoFieldShape field, JsonElement json, int depth)
         {
             var shape = field.Message ?? throw new FormatException("The schema does not say what this message consists of.");
-            to.WriteTag(field.Number, field.Wire);
+            encoder.WriteTag(field.Number, field.Wire);
             if (field.Kind == ProtoKind.Group)
             {
                 Write(shape, json, depth);
-                to.WriteTag(field.Number, ProtoWire.EndGroup);
+                encoder.WriteTag(field.Number, ProtoWire.EndGroup);
                 return;
             }
 
-            var start = to.Begin();
+            var start = encoder.Begin();
             Write(shape, json, depth);
-            to.End(start);
+            encoder.End(start);
+        }
+
+        private static ReadOnlySpan<byte> RequireUtf8String(JsonElement json)
+        {
+            if (json.ValueKind != JsonValueKind.String)
+            {
+                throw new FormatException($"{JsonValues.Describe(json)} is no string.");
+            }
+
+            return JsonValues.Utf8Of(json);
         }
 
         /// <summary>Base64 in its usual or its URL alphabet, with or without padding.</summary>
@@ -328,7 +349,8 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             var text = JsonValues.TextOf(json).TrimEnd('=').Replace('-', '+').Replace('_', '/');
             try
             {
-                return Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
+                var paddedLength = (text.Length + 3) / 4 * 4;
+                return Convert.FromBase64String(text.PadRight(paddedLength, '='));
             }
             catch (FormatException exception)
             {

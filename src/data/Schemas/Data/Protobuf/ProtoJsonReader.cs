@@ -11,11 +11,12 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
 {
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
-        var place = new DataPath();
+        var path = new DataPath();
         try
         {
             var result = ProtoChecker.Check(shape, data);
-            new Value(shapes, json, place, showsDefaults).Read(shape, data, 0);
+            new Value(shapes, json, path, showsDefaults).Read(shape, data, 0);
+            // Reading reports damage with its path, but skips values that a later occurrence replaces.
             if (result == ProtoCompatibility.Damaged)
             {
                 throw new FormatException("A value that a later one replaces is damaged.");
@@ -23,11 +24,11 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         }
         catch (FormatException exception)
         {
-            throw place.WithLocation(exception);
+            throw path.WithLocation(exception);
         }
     }
 
-    private readonly ref struct Value(ProtoShapes shapes, Utf8JsonWriter json, DataPath place, bool showsDefaults)
+    private readonly ref struct Value(ProtoShapes shapes, Utf8JsonWriter json, DataPath path, bool showsDefaults)
     {
         private readonly long _limit = JsonValues.LimitOf(json);
 
@@ -67,10 +68,10 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         /// <summary>Reads a message whose JSON is the JSON of its only field, or of the one field that is set.</summary>
         private void ReadOne(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
-            using var found = ProtoOccurrences.Find(shape, data, depth);
-            if (found.Count > 0)
+            using var occurrences = ProtoOccurrences.Find(shape, data, depth);
+            if (occurrences.Count > 0)
             {
-                ReadField(shape.Fields[found.FieldAt(0)], data, found, 0, found.Count, depth);
+                ReadField(shape.Fields[occurrences.FieldAt(0)], data, occurrences, 0, occurrences.Count, depth);
             }
             else if (shape.Form == ProtoForm.OnlyField)
             {
@@ -111,40 +112,46 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
 
         private void ReadFields(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
-            using var found = ProtoOccurrences.Find(shape, data, depth);
-            var always = (showsDefaults ? shape.Always : shape.Required).AsSpan();
-            for (var next = 0; next < found.Count || always.Length > 0;)
+            using var occurrences = ProtoOccurrences.Find(shape, data, depth);
+            ReadOnlySpan<ProtoFieldShape> alwaysWritten = showsDefaults ? shape.Always : shape.Required;
+            var next = 0;
+            while (next < occurrences.Count || alwaysWritten.Length > 0)
             {
                 // Merge the fields in the data with the fields that are always written. Both lists are sorted by position.
-                var position = found.FieldAt(next);
-                if (always.Length > 0 && always[0].Position <= position)
+                var position = occurrences.FieldAt(next);
+                if (alwaysWritten.Length > 0 && alwaysWritten[0].Position <= position)
                 {
-                    var field = always[0];
-                    always = always[1..];
+                    var field = alwaysWritten[0];
+                    alwaysWritten = alwaysWritten[1..];
                     if (field.Position < position)
                     {
-                        if (field.IsRequired)
-                        {
-                            throw new FormatException($"The required field '{field.Name}' is missing.");
-                        }
-
-                        json.WritePropertyName(field.JsonName);
-                        WriteDefault(field);
+                        WriteAbsentField(field);
                         continue;
                     }
                 }
 
                 var first = next;
-                while (found.FieldAt(next) == position)
+                while (occurrences.FieldAt(next) == position)
                 {
                     next++;
                 }
 
-                place.Enter(shape.Fields[position].Name);
+                path.Enter(shape.Fields[position].Name);
                 json.WritePropertyName(shape.Fields[position].JsonName);
-                ReadField(shape.Fields[position], data, found, first, next, depth);
-                place.Leave();
+                ReadField(shape.Fields[position], data, occurrences, first, next, depth);
+                path.Leave();
             }
+        }
+
+        private void WriteAbsentField(ProtoFieldShape field)
+        {
+            if (field.IsRequired)
+            {
+                throw new FormatException($"The required field '{field.Name}' is missing.");
+            }
+
+            json.WritePropertyName(field.JsonName);
+            WriteDefault(field);
         }
 
         private void WriteDefault(ProtoFieldShape field)
@@ -174,15 +181,16 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         }
 
         /// <param name="from">The index of the field's first occurrence.</param>
-        private void ReadField(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences found, int from, int to, int depth)
+        /// <param name="to">The index after its last occurrence.</param>
+        private void ReadField(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             if (field.IsMap)
             {
-                ReadMap(field, data, found, from, to, depth);
+                ReadMap(field, data, occurrences, from, to, depth);
             }
             else if (field.IsRepeated)
             {
-                ReadArray(field, data, found, from, to, depth);
+                ReadArray(field, data, occurrences, from, to, depth);
             }
             else if (field.IsMessage && to - from > 1)
             {
@@ -190,37 +198,37 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                 var merged = new List<byte>();
                 for (; from < to; from++)
                 {
-                    merged.AddRange(ContentAt(field, data, found.StartOf(from), depth));
+                    merged.AddRange(ContentAt(field, data, occurrences.StartOf(from), depth));
                 }
 
                 ReadMessage(field, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(merged), depth);
             }
             else
             {
-                ReadValue(field, data, found.StartOf(to - 1), depth);
+                ReadValue(field, data, occurrences.StartOf(to - 1), depth);
             }
         }
 
-        private void ReadArray(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences found, int from, int to, int depth)
+        private void ReadArray(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             json.WriteStartArray();
             var index = 0;
             for (; from < to; from++)
             {
                 JsonValues.CheckLimit(json, _limit);
-                place.Enter(index++);
-                var decoder = new ProtoDecoder(data, found.StartOf(from));
+                path.Enter(index++);
+                var decoder = new ProtoDecoder(data, occurrences.StartOf(from));
                 decoder.TryReadTag(out _, out var wire);
                 if (field.IsScalar && wire == ProtoWire.Length)
                 {
-                    ReadPacked(field, ContentAt(field, data, found.StartOf(from), depth));
+                    ReadPacked(field, ContentAt(field, data, occurrences.StartOf(from), depth));
                 }
                 else
                 {
-                    ReadValue(field, data, found.StartOf(from), depth);
+                    ReadValue(field, data, occurrences.StartOf(from), depth);
                 }
 
-                place.Leave();
+                path.Leave();
             }
 
             json.WriteEndArray();
@@ -231,12 +239,16 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var items = new ProtoDecoder(content);
             while (!items.IsAtEnd)
             {
-                ProtoScalars.Write(
-                    json, field, items.TryReadBits(field.Wire, out var bits) ? bits : throw new FormatException("The packed numbers are damaged."));
+                if (!items.TryReadBits(field.Wire, out var bits))
+                {
+                    throw new FormatException("The packed numbers are damaged.");
+                }
+
+                ProtoScalars.Write(json, field, bits);
             }
         }
 
-        private void ReadMap(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences found, int from, int to, int depth)
+        private void ReadMap(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             if (depth >= ProtoDecoder.MaxDepth)
             {
@@ -246,25 +258,26 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             // If a key occurs more than once, the last entry is used.
             var keyField = field.Message!.Fields[0];
             var valueField = field.Message.Fields[1];
-            var last = new Dictionary<string, int>();
+            var lastEntryByKey = new Dictionary<string, int>();
             for (var i = from; i < to; i++)
             {
-                last[KeyOf(field, ContentAt(field, data, found.StartOf(i), depth), keyField, depth)] = i;
+                var entry = ContentAt(field, data, occurrences.StartOf(i), depth);
+                lastEntryByKey[KeyOf(field, entry, keyField, depth)] = i;
             }
 
             json.WriteStartObject();
-            foreach (var (key, i) in last)
+            foreach (var (key, i) in lastEntryByKey)
             {
                 JsonValues.CheckLimit(json, _limit);
                 JsonValues.CheckLength(key.Length);
-                place.Enter(key);
+                path.Enter(key);
                 json.WritePropertyName(key);
-                var entry = ContentAt(field, data, found.StartOf(i), depth);
+                var entry = ContentAt(field, data, occurrences.StartOf(i), depth);
                 using var members = ProtoOccurrences.Find(field.Message, entry, depth + 1);
-                var first = FirstValue(members);
-                if (first < members.Count)
+                var firstValue = FirstValue(members);
+                if (firstValue < members.Count)
                 {
-                    ReadField(valueField, entry, members, first, members.Count, depth + 1);
+                    ReadField(valueField, entry, members, firstValue, members.Count, depth + 1);
                 }
                 else if (valueField.IsMessage)
                 {
@@ -275,63 +288,74 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                     WriteDefault(valueField);
                 }
 
-                place.Leave();
+                path.Leave();
             }
 
             json.WriteEndObject();
         }
 
+        /// <summary>The key is the first field of a map's entry, so its occurrences come before the value's.</summary>
         private static int FirstValue(ProtoOccurrences members)
         {
-            var first = 0;
-            while (members.FieldAt(first) == 0)
+            var count = 0;
+            while (members.FieldAt(count) == 0)
             {
-                first++;
+                count++;
             }
 
-            return first;
+            return count;
         }
 
         private static string KeyOf(ProtoFieldShape field, ReadOnlySpan<byte> entry, ProtoFieldShape keyField, int depth)
         {
             using var members = ProtoOccurrences.Find(field.Message!, entry, depth + 1);
-            var first = FirstValue(members);
-            if (keyField.Kind != ProtoKind.String)
+            var keyCount = FirstValue(members);
+            if (keyCount == 0)
             {
-                return ProtoScalars.TextOf(keyField, first == 0 ? 0 : BitsAt(entry, members.StartOf(first - 1)));
+                // A missing key has its type's default.
+                return keyField.Kind == ProtoKind.String ? "" : ProtoScalars.TextOf(keyField, 0);
             }
 
-            return first == 0 ? "" : System.Text.Encoding.UTF8.GetString(TextAt(keyField, entry, members.StartOf(first - 1), depth));
+            var lastKeyStart = members.StartOf(keyCount - 1);
+            if (keyField.Kind == ProtoKind.String)
+            {
+                return System.Text.Encoding.UTF8.GetString(TextAt(keyField, entry, lastKeyStart, depth));
+            }
+
+            return ProtoScalars.TextOf(keyField, BitsAt(entry, lastKeyStart));
         }
 
-        private void ReadValue(ProtoFieldShape field, ReadOnlySpan<byte> data, int at, int depth)
+        private void ReadValue(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
             if (field.IsMessage)
             {
-                ReadMessage(field, ContentAt(field, data, at, depth), depth);
+                ReadMessage(field, ContentAt(field, data, tagStart, depth), depth);
             }
             else if (field.Kind == ProtoKind.String)
             {
-                JsonValues.WriteText(json, TextAt(field, data, at, depth));
+                JsonValues.WriteText(json, TextAt(field, data, tagStart, depth));
             }
             else if (field.Kind == ProtoKind.Bytes)
             {
-                var content = ContentAt(field, data, at, depth);
+                var content = ContentAt(field, data, tagStart, depth);
                 JsonValues.CheckLength(content.Length);
                 json.WriteBase64StringValue(content);
             }
             else
             {
-                ProtoScalars.Write(json, field, BitsAt(data, at));
+                ProtoScalars.Write(json, field, BitsAt(data, tagStart));
             }
         }
 
-        private void ReadMessage(ProtoFieldShape field, ReadOnlySpan<byte> content, int depth) =>
-            Read(field.Message ?? throw new FormatException("The schema does not say what this message consists of."), content, depth + 1);
-
-        private static ReadOnlySpan<byte> TextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int at, int depth)
+        private void ReadMessage(ProtoFieldShape field, ReadOnlySpan<byte> content, int depth)
         {
-            var text = ContentAt(field, data, at, depth);
+            var shape = field.Message ?? throw new FormatException("The schema does not say what this message consists of.");
+            Read(shape, content, depth + 1);
+        }
+
+        private static ReadOnlySpan<byte> TextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
+        {
+            var text = ContentAt(field, data, tagStart, depth);
             if (!Utf8.IsValid(text))
             {
                 throw new FormatException("The string is not in UTF-8.");
@@ -340,17 +364,17 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return text;
         }
 
-        private static ulong BitsAt(ReadOnlySpan<byte> data, int at)
+        private static ulong BitsAt(ReadOnlySpan<byte> data, int tagStart)
         {
-            var decoder = new ProtoDecoder(data, at);
+            var decoder = new ProtoDecoder(data, tagStart);
             decoder.TryReadTag(out _, out var wire);
             decoder.TryReadBits(wire, out var bits);
             return bits;
         }
 
-        private static ReadOnlySpan<byte> ContentAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int at, int depth)
+        private static ReadOnlySpan<byte> ContentAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
-            var decoder = new ProtoDecoder(data, at);
+            var decoder = new ProtoDecoder(data, tagStart);
             decoder.TryReadTag(out _, out var wire);
             decoder.TryReadContent(field.Number, wire, depth, out var content);
             return content;

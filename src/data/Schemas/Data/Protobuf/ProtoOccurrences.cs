@@ -5,12 +5,14 @@ namespace Milena.Schemas;
 /// <summary>The places at which the known fields of a message occur in its data. Fields may come in any order, and more than once.</summary>
 internal readonly struct ProtoOccurrences : IDisposable
 {
-    // Each number has the field's position in its upper half and the start of its tag in the lower half, so one sort orders by both.
+    // Each occurrence is packed into one number, so that one sort orders by field and then by place in the data:
+    //   bits 63-32  the field's position in the message
+    //   bits 31-0   the start of its tag in the data
     private readonly long[] _found;
 
-    private ProtoOccurrences(long[] found, int count)
+    private ProtoOccurrences(long[] occurrences, int count)
     {
-        _found = found;
+        _found = occurrences;
         Count = count;
     }
 
@@ -19,16 +21,16 @@ internal readonly struct ProtoOccurrences : IDisposable
     /// <exception cref="FormatException">The data is damaged.</exception>
     public static ProtoOccurrences Find(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
     {
-        var found = ArrayPool<long>.Shared.Rent(16);
+        var occurrences = ArrayPool<long>.Shared.Rent(16);
         var count = 0;
         var isOrdered = true;
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {
-            var at = decoder.At;
+            var tagStart = decoder.At;
             if (!decoder.TryReadTag(out var number, out var wire) || !decoder.TrySkip(number, wire, depth))
             {
-                throw new FormatException($"The data of '{shape.Name}' is damaged at byte {at} of {data.Length}.");
+                throw new FormatException($"The data of '{shape.Name}' is damaged at byte {tagStart} of {data.Length}.");
             }
 
             if (shape.Find(number) is not { } field || !field.Accepts(wire))
@@ -36,26 +38,34 @@ internal readonly struct ProtoOccurrences : IDisposable
                 continue;
             }
 
-            if (count == found.Length)
+            if (count == occurrences.Length)
             {
                 var larger = ArrayPool<long>.Shared.Rent(2 * count);
-                found.CopyTo(larger, 0);
-                ArrayPool<long>.Shared.Return(found);
-                found = larger;
+                occurrences.CopyTo(larger, 0);
+                ArrayPool<long>.Shared.Return(occurrences);
+                occurrences = larger;
             }
 
-            found[count] = ((long)field.Position << 32) | (uint)at;
-            isOrdered &= count == 0 || found[count - 1] < found[count];
+            occurrences[count] = ((long)field.Position << 32) | (uint)tagStart;
+            if (count > 0 && occurrences[count] <= occurrences[count - 1])
+            {
+                isOrdered = false;
+            }
+
             count++;
         }
 
-        count = shape.HasOneOfs && count > 1 ? KeepLastOfOneOfs(shape, found, count) : count;
-        if (!isOrdered)
+        if (shape.HasOneOfs && count > 1)
         {
-            found.AsSpan(0, count).Sort();
+            count = KeepLastOfOneOfs(shape, occurrences, count);
         }
 
-        return new ProtoOccurrences(found, count);
+        if (!isOrdered)
+        {
+            occurrences.AsSpan(0, count).Sort();
+        }
+
+        return new ProtoOccurrences(occurrences, count);
     }
 
     /// <summary>The field position of an occurrence; <see cref="int.MaxValue"/> after the last occurrence.</summary>
@@ -69,32 +79,34 @@ internal readonly struct ProtoOccurrences : IDisposable
     /// <summary>
     /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier content back.
     /// </summary>
-    private static int KeepLastOfOneOfs(ProtoShape shape, long[] found, int count)
+    /// <returns>The number of occurrences that remain, at the start of the array.</returns>
+    private static int KeepLastOfOneOfs(ProtoShape shape, long[] occurrences, int count)
     {
-        const int closed = -1;
-        Dictionary<int, int>? winners = null;
-        var kept = count;
+        const int allEarlierCleared = -1;
+        Dictionary<int, int>? lastMemberByOneOf = null;
+        var firstKept = count;
         for (var i = count - 1; i >= 0; i--)
         {
-            var field = shape.Fields[(int)(found[i] >> 32)];
+            var field = shape.Fields[(int)(occurrences[i] >> 32)];
             if (field.OneOf >= 0)
             {
-                winners ??= [];
-                if (!winners.TryGetValue(field.OneOf, out var winner))
+                lastMemberByOneOf ??= [];
+                if (!lastMemberByOneOf.TryGetValue(field.OneOf, out var lastMember))
                 {
-                    winners[field.OneOf] = field.Position;
+                    lastMemberByOneOf[field.OneOf] = field.Position;
                 }
-                else if (winner != field.Position)
+                else if (lastMember != field.Position)
                 {
-                    winners[field.OneOf] = closed;
+                    lastMemberByOneOf[field.OneOf] = allEarlierCleared;
                     continue;
                 }
             }
 
-            found[--kept] = found[i];
+            firstKept--;
+            occurrences[firstKept] = occurrences[i];
         }
 
-        found.AsSpan(kept, count - kept).CopyTo(found);
-        return count - kept;
+        occurrences.AsSpan(firstKept, count - firstKept).CopyTo(occurrences);
+        return count - firstKept;
     }
 }

@@ -34,8 +34,11 @@ internal static class ProtoScalars
             case ProtoKind.UInt32 or ProtoKind.Fixed32:
                 json.WriteNumberValue((uint)bits);
                 break;
+            case ProtoKind.SInt32:
+                json.WriteNumberValue(Unzigzag32(bits));
+                break;
             default:
-                json.WriteNumberValue(field.Kind == ProtoKind.SInt32 ? Unzigzag32(bits) : (int)bits);
+                json.WriteNumberValue((int)bits);
                 break;
         }
     }
@@ -47,7 +50,7 @@ internal static class ProtoScalars
         ProtoKind.Int32 or ProtoKind.SFixed32 => ((int)bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.SInt32 => Unzigzag32(bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.Int64 or ProtoKind.SFixed64 => ((long)bits).ToString(CultureInfo.InvariantCulture),
-        ProtoKind.SInt64 => ((long)(bits >> 1) ^ -(long)(bits & 1)).ToString(CultureInfo.InvariantCulture),
+        ProtoKind.SInt64 => DecodeZigzag64(bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.UInt32 or ProtoKind.Fixed32 => ((uint)bits).ToString(CultureInfo.InvariantCulture),
         _ => bits.ToString(CultureInfo.InvariantCulture),
     };
@@ -55,7 +58,8 @@ internal static class ProtoScalars
     /// <exception cref="FormatException">The value does not fit the field's type.</exception>
     public static ulong Parse(ProtoFieldShape field, JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.True or JsonValueKind.False when field.Kind == ProtoKind.Bool => json.ValueKind == JsonValueKind.True ? 1UL : 0,
+        JsonValueKind.True when field.Kind == ProtoKind.Bool => 1UL,
+        JsonValueKind.False when field.Kind == ProtoKind.Bool => 0UL,
         JsonValueKind.Null when field.Enum?.IsNull == true => 0,
         JsonValueKind.Number when field.Kind != ProtoKind.Bool && TryParse(field, json.GetRawText(), out var bits) => bits,
         JsonValueKind.String when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.TextOf(json), out var number) => (ulong)number,
@@ -76,14 +80,30 @@ internal static class ProtoScalars
     };
 
     /// <summary>Parses a default from the schema. Returns 0 for an invalid default, because registered schemas are not checked again.</summary>
-    public static ulong DefaultOf(ProtoFieldShape field, string word) => word switch
+    public static ulong DefaultOf(ProtoFieldShape field, string word)
     {
-        "true" => 1,
-        _ when field.Enum?.TryFind(word, out var number) == true => (ulong)number,
-        _ when field.Kind is ProtoKind.Double or ProtoKind.Float && word.TrimStart('-') is "inf" or "nan" =>
-            TryParse(field, word switch { "inf" => "Infinity", "-inf" => "-Infinity", _ => "NaN" }, out var named) ? named : 0,
-        _ => TryParse(field, word, out var bits) ? bits : 0,
-    };
+        if (word == "true")
+        {
+            return 1;
+        }
+
+        if (field.Enum is not null && field.Enum.TryFind(word, out var number))
+        {
+            return (ulong)number;
+        }
+
+        if (field.Kind is ProtoKind.Double or ProtoKind.Float && word.TrimStart('-') is "inf" or "nan")
+        {
+            word = word switch
+            {
+                "inf" => "Infinity",
+                "-inf" => "-Infinity",
+                _ => "NaN",
+            };
+        }
+
+        return TryParse(field, word, out var bits) ? bits : 0;
+    }
 
     private static bool TryParse(ProtoFieldShape field, string text, out ulong bits)
     {
@@ -103,7 +123,7 @@ internal static class ProtoScalars
         bits = number < 0 ? (ulong)(long)number : (ulong)number;
         if (field.Kind is ProtoKind.SInt32 or ProtoKind.SInt64)
         {
-            bits = (bits << 1) ^ (ulong)((long)bits >> 63);
+            bits = EncodeZigzag(bits);
         }
 
         return true;
@@ -120,18 +140,32 @@ internal static class ProtoScalars
     private static bool TryParseFloating(ProtoKind kind, string text, out ulong bits)
     {
         var isNamed = text is "NaN" or "Infinity" or "-Infinity";
-        var isNumber = double.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number)
-            && (isNamed || (double.IsFinite(number) && char.IsAsciiDigit(text[^1])));
+        var isValid = double.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number);
+        if (isValid && !isNamed)
+        {
+            isValid = double.IsFinite(number) && char.IsAsciiDigit(text[^1]);
+        }
+
         if (kind == ProtoKind.Double)
         {
             bits = BitConverter.DoubleToUInt64Bits(number);
-            return isNumber;
+            return isValid;
         }
 
-        var single = isNumber ? float.Parse(text, Decimal, CultureInfo.InvariantCulture) : 0;
+        if (!isValid)
+        {
+            bits = 0;
+            return false;
+        }
+
+        var single = float.Parse(text, Decimal, CultureInfo.InvariantCulture);
         bits = BitConverter.SingleToUInt32Bits(single);
-        return isNumber && (isNamed || float.IsFinite(single));
+        return isNamed || float.IsFinite(single);
     }
+
+    private static ulong EncodeZigzag(ulong bits) => (bits << 1) ^ (ulong)((long)bits >> 63);
+
+    private static long DecodeZigzag64(ulong bits) => (long)(bits >> 1) ^ -(long)(bits & 1);
 
     private static int Unzigzag32(ulong bits) => (int)((uint)bits >> 1) ^ -(int)(bits & 1);
 }

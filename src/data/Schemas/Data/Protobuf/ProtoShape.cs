@@ -116,7 +116,9 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
     };
 
     /// <summary>Whether the field can have this wire type. Data with another wire type is treated as an unknown field.</summary>
-    public bool Accepts(ProtoWire wire) => wire == Wire || (wire == ProtoWire.Length && IsRepeated && IsScalar);
+    public bool Accepts(ProtoWire wire) => wire == Wire || IsPackedEncoding(wire);
+
+    private bool IsPackedEncoding(ProtoWire wire) => wire == ProtoWire.Length && IsRepeated && IsScalar;
 }
 
 internal sealed class ProtoEnumShape(string name, ProtoEnum type)
@@ -145,7 +147,7 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
 internal sealed class ProtoShape
 {
     /// <summary>Fields with numbers below this are looked up in an array.</summary>
-    private const int Near = 128;
+    private const int SmallNumberLimit = 128;
 
     private readonly Lazy<Content> _content;
 
@@ -153,8 +155,7 @@ internal sealed class ProtoShape
     {
         Name = name;
         Form = form;
-        _content = new Lazy<Content>(
-            () => new Content([.. fields().OrderBy(field => field.Number).Select((field, i) => field with { Position = i })]));
+        _content = new Lazy<Content>(() => new Content(AssignPositions(fields())));
     }
 
     public string Name { get; }
@@ -177,11 +178,19 @@ internal sealed class ProtoShape
     public ProtoFieldShape? Find(int number)
     {
         var content = _content.Value;
-        return number < Near ? content.Near[number] : content.Far.GetValueOrDefault(number);
+        if (number < SmallNumberLimit)
+        {
+            return content.BySmallNumber[number];
+        }
+
+        return content.ByLargeNumber.GetValueOrDefault(number);
     }
 
     /// <summary>The position of a field by its name in JSON or in the schema; -1 if there is no such field.</summary>
     public int Find(string name) => _content.Value.ByName.GetValueOrDefault(name, -1);
+
+    private static ProtoFieldShape[] AssignPositions(IEnumerable<ProtoFieldShape> fields) =>
+        [.. fields.OrderBy(field => field.Number).Select((field, i) => field with { Position = i })];
 
     private sealed class Content
     {
@@ -198,18 +207,19 @@ internal sealed class ProtoShape
             HasOneOfs = fields.Any(field => field.OneOf >= 0);
             foreach (var field in fields)
             {
-                if (field.Number is > 0 and < ProtoShape.Near)
+                if (field.Number is > 0 and < SmallNumberLimit)
                 {
-                    Near[field.Number] ??= field;
+                    BySmallNumber[field.Number] ??= field;
                 }
                 else
                 {
-                    Far.TryAdd(field.Number, field);
+                    ByLargeNumber.TryAdd(field.Number, field);
                 }
 
                 ByName.TryAdd(field.JsonName.ToString(), field.Position);
             }
 
+            // Schema names are added last, so that a JSON name wins if the two collide.
             foreach (var field in fields)
             {
                 ByName.TryAdd(field.Name, field.Position);
@@ -224,9 +234,9 @@ internal sealed class ProtoShape
 
         public bool HasOneOfs { get; }
 
-        public ProtoFieldShape?[] Near { get; } = new ProtoFieldShape?[ProtoShape.Near];
+        public ProtoFieldShape?[] BySmallNumber { get; } = new ProtoFieldShape?[SmallNumberLimit];
 
-        public Dictionary<int, ProtoFieldShape> Far { get; } = [];
+        public Dictionary<int, ProtoFieldShape> ByLargeNumber { get; } = [];
 
         public Dictionary<string, int> ByName { get; } = [];
     }

@@ -6,6 +6,8 @@ namespace Milena.Schemas;
 /// <summary>The shapes of the messages that a schema can refer to. Thread-safe.</summary>
 internal sealed class ProtoShapes(ProtoTypes types)
 {
+    private const int NoOneOf = -1;
+
     private static readonly Dictionary<string, ProtoForm> Forms = new()
     {
         ["google.protobuf.Value"] = ProtoForm.AnyJson,
@@ -35,10 +37,12 @@ internal sealed class ProtoShapes(ProtoTypes types)
     public ProtoShape? Find(string name) => FindType(name, null) is { Message: not null } type ? Of(type) : null;
 
     private ProtoShape Of(ProtoType type) =>
-        _shapes.GetOrAdd(type.Message!, (_, type) => new ProtoShape(type.FullName, FormOf(type), () => FieldsOf(type))
-        {
-            Rules = RulesOf(type.Message!.Options, "(confluent.message_meta)"),
-        }, type);
+        _shapes.GetOrAdd(type.Message!, (_, type) => CreateShape(type), type);
+
+    private ProtoShape CreateShape(ProtoType type) => new(type.FullName, FormOf(type), () => FieldsOf(type))
+    {
+        Rules = RulesOf(type.Message!.Options, "(confluent.message_meta)"),
+    };
 
     /// <remarks>Also finds well-known types that the schema does not import, because Protobuf's own files use each other's types.</remarks>
     public ProtoType? FindType(string name, string? scope) => types.Find(name, scope) switch
@@ -52,45 +56,63 @@ internal sealed class ProtoShapes(ProtoTypes types)
     /// A schema may bring its own files with the names of Protobuf's well-known types. Their messages get a special JSON form only if
     /// they have the same fields.
     /// </remarks>
-    private static ProtoForm FormOf(ProtoType type) => Forms.TryGetValue(type.FullName, out var form)
-        && ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message is { } known
-        && Signature(known).SequenceEqual(Signature(type.Message!)) ? form : ProtoForm.Fields;
+    private static ProtoForm FormOf(ProtoType type)
+    {
+        if (!Forms.TryGetValue(type.FullName, out var form))
+        {
+            return ProtoForm.Fields;
+        }
 
-    private static IEnumerable<(int, string?, string?, string?)> Signature(ProtoMessage message) => message.AllFields.OrderBy(field => field.Number)
-        .Select(field => (
-            field.Number, field.Label == "repeated" ? field.Label : null, field.KeyType,
-            ProtoTypes.Scalars.Contains(field.Type) ? field.Type : null));
+        var wellKnown = ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message;
+        var hasSameFields = wellKnown is not null && Signature(wellKnown).SequenceEqual(Signature(type.Message!));
+        return hasSameFields ? form : ProtoForm.Fields;
+    }
 
-    private IEnumerable<ProtoFieldShape> FieldsOf(ProtoType type) => type.Message!.Fields.Select(field => FieldOf(type, field, -1))
-        .Concat(type.Message.OneOfs.SelectMany((oneOf, i) => oneOf.Fields.Select(field => FieldOf(type, field, i))));
+    private static IEnumerable<(int Number, bool IsRepeated, string? KeyType, string? ScalarType)> Signature(
+        ProtoMessage message)
+    {
+        foreach (var field in message.AllFields.OrderBy(field => field.Number))
+        {
+            var scalarType = ProtoTypes.Scalars.Contains(field.Type) ? field.Type : null;
+            yield return (field.Number, field.Label == "repeated", field.KeyType, scalarType);
+        }
+    }
+
+    private IEnumerable<ProtoFieldShape> FieldsOf(ProtoType type)
+    {
+        foreach (var field in type.Message!.Fields)
+        {
+            yield return FieldOf(type, field, NoOneOf);
+        }
+
+        foreach (var (oneOfIndex, oneOf) in type.Message.OneOfs.Index())
+        {
+            foreach (var field in oneOf.Fields)
+            {
+                yield return FieldOf(type, field, oneOfIndex);
+            }
+        }
+    }
 
     private ProtoFieldShape FieldOf(ProtoType owner, ProtoField field, int oneOf)
     {
         if (field.KeyType is { } keyType)
         {
-            // On the wire, a map is a repeated message with a key and a value. If either is missing, it has its default.
-            var entry = new ProtoShape($"{owner.FullName}.{field.Name}", ProtoForm.Fields, () =>
-            {
-                var value = FieldOf(owner, new ProtoField("optional", field.Type, "value", 2, []), -1);
-                // A missing message value counts as an empty message, which may lack required fields. Mark the value as required, so that the checker
-                // leaves such an entry to the reader.
-                return [FieldOf(owner, new ProtoField("optional", keyType, "key", 1, []), -1), value with { IsRequired = value.IsMessage }];
-            });
-            return new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, ProtoKind.Message)
-            {
-                Message = entry,
-                IsRepeated = true,
-                IsMap = true,
-                ShowsDefault = true,
-                Tags = TagsOf(field.Options),
-                Rules = RulesOf(field.Options, ProtoNames.MetaOption),
-            };
+            return CreateMapFieldShape(owner, field, keyType);
         }
 
         var (kind, message, constants) = TypeOf(owner, field);
         var isRepeated = field.Label == "repeated";
         var presence = FeatureOf(owner.File, field, "field_presence");
-        var hasPresence = !isRepeated && (oneOf >= 0 || field.Label != null || (owner.File is { Syntax: not "proto3" } && presence != "IMPLICIT"));
+        var declaresPresence = oneOf >= 0 || field.Label != null;
+        var inheritsPresence = owner.File is { Syntax: not "proto3" } && presence != "IMPLICIT";
+        var hasPresence = !isRepeated && (declaresPresence || inheritsPresence);
+
+        // As in Confluent's output, JSON shows the default of an absent proto2 field, but omits an absent optional
+        // proto3 field.
+        var isProto2 = owner.File?.Syntax is null or "proto2";
+        var isOptionalAfterProto2 = hasPresence && !isProto2;
+        var showsSingularDefault = kind < ProtoKind.Message && oneOf < 0 && !isOptionalAfterProto2;
         var shape = new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, kind)
         {
             Message = message,
@@ -99,16 +121,54 @@ internal sealed class ProtoShapes(ProtoTypes types)
             IsPacked = isRepeated && kind <= ProtoKind.Enum && IsPacked(owner.File, field),
             IsRequired = field.Label == "required" || presence == "LEGACY_REQUIRED",
             HasPresence = hasPresence,
-            // As in Confluent's output, JSON shows the default of an absent proto2 field, but omits an absent optional proto3 field.
-            ShowsDefault = isRepeated || (kind < ProtoKind.Message && oneOf < 0 && (!hasPresence || owner.File?.Syntax is null or "proto2")),
+            ShowsDefault = isRepeated || showsSingularDefault,
             OneOf = oneOf,
             Tags = TagsOf(field.Options),
             Rules = RulesOf(field.Options, ProtoNames.MetaOption),
         };
-        return field.Options.FirstOrDefault(option => option.Name == "default")?.Value is not { } value
-            ? shape with { Default = (ulong)(constants?.First ?? 0) }
-            : kind is ProtoKind.String or ProtoKind.Bytes ? shape with { DefaultText = value.Text ?? "" }
-            : shape with { Default = ProtoScalars.DefaultOf(shape, value.Word ?? "") };
+        return ApplyDefault(shape, FindOptionValue(field, "default"));
+    }
+
+    private static ProtoFieldShape ApplyDefault(ProtoFieldShape shape, ProtoValue? declaredDefault)
+    {
+        if (declaredDefault is null)
+        {
+            return shape with { Default = (ulong)(shape.Enum?.First ?? 0) };
+        }
+
+        if (shape.Kind is ProtoKind.String or ProtoKind.Bytes)
+        {
+            return shape with { DefaultText = declaredDefault.Text ?? "" };
+        }
+
+        return shape with { Default = ProtoScalars.DefaultOf(shape, declaredDefault.Word ?? "") };
+    }
+
+    /// <summary>
+    /// On the wire, a map is a repeated message with a key and a value. If either is missing, it has its default.
+    /// </summary>
+    private ProtoFieldShape CreateMapFieldShape(ProtoType owner, ProtoField field, string keyType)
+    {
+        var entry = new ProtoShape(
+            $"{owner.FullName}.{field.Name}", ProtoForm.Fields, () => CreateMapEntryFields(owner, keyType, field.Type));
+        return new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, ProtoKind.Message)
+        {
+            Message = entry,
+            IsRepeated = true,
+            IsMap = true,
+            ShowsDefault = true,
+            Tags = TagsOf(field.Options),
+            Rules = RulesOf(field.Options, ProtoNames.MetaOption),
+        };
+    }
+
+    private ProtoFieldShape[] CreateMapEntryFields(ProtoType owner, string keyType, string valueType)
+    {
+        var value = FieldOf(owner, new ProtoField("optional", valueType, "value", 2, []), NoOneOf);
+        var key = FieldOf(owner, new ProtoField("optional", keyType, "key", 1, []), NoOneOf);
+        // A missing message value counts as an empty message, which may lack required fields. Mark the value as
+        // required, so that the checker leaves such an entry to the reader.
+        return [key, value with { IsRequired = value.IsMessage }];
     }
 
     private (ProtoKind Kind, ProtoShape? Message, ProtoEnumShape? Enum) TypeOf(ProtoType owner, ProtoField field)
@@ -125,43 +185,92 @@ internal sealed class ProtoShapes(ProtoTypes types)
         }
 
         var isGroup = field.Group != null || FeatureOf(owner.File, field, "message_encoding") == "DELIMITED";
-        return (isGroup ? ProtoKind.Group : ProtoKind.Message, type?.Message == null ? null : Of(type), null);
+        var kind = isGroup ? ProtoKind.Group : ProtoKind.Message;
+        var message = type?.Message == null ? null : Of(type);
+        return (kind, message, null);
     }
 
     private static IReadOnlyList<string> TagsOf(IReadOnlyList<ProtoOption> options) =>
         [.. ListOf(options, ProtoNames.MetaOption, "tags").Select(tag => tag.Text).OfType<string>()];
 
-    private static IReadOnlyList<FieldRule> RulesOf(IReadOnlyList<ProtoOption> options, string option)
-    {
-        return [.. ListOf(options, option, "rules").Select(rule => new FieldRule(TextOf(rule, "name"), TextOf(rule, "doc"), TextOf(rule, "expr")))];
+    private static IReadOnlyList<FieldRule> RulesOf(IReadOnlyList<ProtoOption> options, string option) =>
+        [.. ListOf(options, option, "rules").Select(ReadRule)];
 
-        static string? TextOf(ProtoValue rule, string name) => rule.Members?.FirstOrDefault(member => member.Name == name).Value?.Text;
-    }
+    private static FieldRule ReadRule(ProtoValue rule) =>
+        new(FindMember(rule, "name")?.Text, FindMember(rule, "doc")?.Text, FindMember(rule, "expr")?.Text);
 
     /// <summary>The items of an option's repeated member, which may be set one by one or as a list.</summary>
     private static IEnumerable<ProtoValue> ListOf(IReadOnlyList<ProtoOption> options, string option, string list) => options
-        .SelectMany(protoOption => protoOption.Name.Replace(" ", "", StringComparison.Ordinal).Replace("(.", "(", StringComparison.Ordinal) switch
-        {
-            var name when name == $"{option}.{list}" => [protoOption.Value],
-            var name when name == option => protoOption.Value.Members?.Where(member => member.Name == list).Select(member => member.Value) ?? [],
-            _ => [],
-        })
+        .SelectMany(protoOption => GetAssignedValues(protoOption, option, list))
         .SelectMany(value => value.Items ?? [value]);
 
-    private static JsonEncodedText JsonNameOf(ProtoField field) =>
-        JsonEncodedText.Encode(
-            field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name));
+    /// <summary>The values in <c>(name).member = …</c> or in <c>(name) = { member: … }</c>.</summary>
+    private static IEnumerable<ProtoValue> GetAssignedValues(ProtoOption option, string optionName, string memberName)
+    {
+        var name = option.Name.Replace(" ", "", StringComparison.Ordinal).Replace("(.", "(", StringComparison.Ordinal);
+        if (name == $"{optionName}.{memberName}")
+        {
+            return [option.Value];
+        }
 
-    private static bool IsPacked(ProtoFile? file, ProtoField field) => field.Options.FirstOrDefault(option => option.Name == "packed") is { } option
-        ? option.Value.Word == "true"
-        : file is { Syntax: "proto3" } || (file is { IsEdition: true } && FeatureOf(file, field, "repeated_field_encoding") != "EXPANDED");
+        if (name == optionName && option.Value.Members is { } members)
+        {
+            return members.Where(member => member.Name == memberName).Select(member => member.Value);
+        }
+
+        return [];
+    }
+
+    private static JsonEncodedText JsonNameOf(ProtoField field) =>
+        JsonEncodedText.Encode(FindOptionValue(field, "json_name")?.Text ?? ProtoDescriptors.JsonNameOf(field.Name));
+
+    private static bool IsPacked(ProtoFile? file, ProtoField field)
+    {
+        if (FindOptionValue(field, "packed") is { } packed)
+        {
+            return packed.Word == "true";
+        }
+
+        if (file is { Syntax: "proto3" })
+        {
+            return true;
+        }
+
+        return file is { IsEdition: true } && FeatureOf(file, field, "repeated_field_encoding") != "EXPANDED";
+    }
 
     /// <summary>The value of an edition's feature, from the field or else from the file; null for the edition's default.</summary>
-    private static string? FeatureOf(ProtoFile? file, ProtoField field, string feature) =>
-        file is not { IsEdition: true } ? null : ValueOf(field.Options, feature) ?? ValueOf(file.Content.Options, feature);
+    private static string? FeatureOf(ProtoFile? file, ProtoField field, string feature)
+    {
+        if (file is not { IsEdition: true })
+        {
+            return null;
+        }
 
-    private static string? ValueOf(IEnumerable<ProtoOption> options, string feature) => options
-        .Select(option => option.Name == $"features.{feature}" ? option.Value.Word
-            : option.Name == "features" ? option.Value.Members?.FirstOrDefault(member => member.Name == feature).Value?.Word : null)
-        .FirstOrDefault(value => value != null);
+        return ValueOf(field.Options, feature) ?? ValueOf(file.Content.Options, feature);
+    }
+
+    private static string? ValueOf(IEnumerable<ProtoOption> options, string feature)
+    {
+        foreach (var option in options)
+        {
+            if (option.Name == $"features.{feature}" && option.Value.Word is { } value)
+            {
+                return value;
+            }
+
+            if (option.Name == "features" && FindMember(option.Value, feature)?.Word is { } memberValue)
+            {
+                return memberValue;
+            }
+        }
+
+        return null;
+    }
+
+    private static ProtoValue? FindOptionValue(ProtoField field, string name) =>
+        field.Options.FirstOrDefault(option => option.Name == name)?.Value;
+
+    private static ProtoValue? FindMember(ProtoValue value, string name) =>
+        value.Members?.FirstOrDefault(member => member.Name == name).Value;
 }

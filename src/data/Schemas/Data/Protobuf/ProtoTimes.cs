@@ -6,30 +6,42 @@ namespace Milena.Schemas;
 /// <remarks>Both messages have seconds as field 1 and nanoseconds as field 2.</remarks>
 internal static class ProtoTimes
 {
+    private const int SecondsField = 1;
+    private const int NanosField = 2;
+    private const int NanosPerSecond = 1_000_000_000;
+    private const int MaxFractionDigits = 9;
+
+    // The start of the year 1 and the end of the year 9999, in seconds since 1970.
     private const long MinTimestamp = -62_135_596_800;
     private const long MaxTimestamp = 253_402_300_799;
 
     /// <summary>About 10,000 years.</summary>
     private const long MaxDuration = 315_576_000_000;
 
+    /// <summary>The length of <c>2024-02-29T12:00:00</c>.</summary>
     private const int SecondLength = 19;
 
     /// <exception cref="FormatException">The value is out of range.</exception>
     public static string TimestampOf(ReadOnlySpan<byte> data)
     {
         var (seconds, nanos) = Read(data);
-        return seconds is >= MinTimestamp and <= MaxTimestamp && nanos is >= 0 and < 1_000_000_000
-            ? $"{DateTime.UnixEpoch.AddSeconds(seconds):yyyy-MM-dd'T'HH:mm:ss}{FractionOf(nanos)}Z"
-            : throw new FormatException($"The timestamp of {seconds} seconds and {nanos} nanoseconds is not between the years 1 and 9999.");
+        if (seconds is < MinTimestamp or > MaxTimestamp || nanos is < 0 or >= NanosPerSecond)
+        {
+            throw new FormatException(
+                $"The timestamp of {seconds} seconds and {nanos} nanoseconds is not between the years 1 and 9999.");
+        }
+
+        return $"{DateTime.UnixEpoch.AddSeconds(seconds):yyyy-MM-dd'T'HH:mm:ss}{FractionOf(nanos)}Z";
     }
 
     /// <inheritdoc cref="TimestampOf"/>
     public static string DurationOf(ReadOnlySpan<byte> data)
     {
         var (seconds, nanos) = Read(data);
-        if (Math.Abs(Math.Clamp(seconds, -long.MaxValue, long.MaxValue)) > MaxDuration
-            || nanos is <= -1_000_000_000 or >= 1_000_000_000
-            || (long)Math.Sign(seconds) * Math.Sign(nanos) < 0)
+        var isTooLong = seconds is < -MaxDuration or > MaxDuration;
+        var hasTooManyNanos = nanos is <= -NanosPerSecond or >= NanosPerSecond;
+        var hasOppositeSigns = Math.Sign(seconds) * Math.Sign(nanos) < 0;
+        if (isTooLong || hasTooManyNanos || hasOppositeSigns)
         {
             throw new FormatException($"The duration of {seconds} seconds and {nanos} nanoseconds is too long, or has two signs.");
         }
@@ -41,13 +53,7 @@ internal static class ProtoTimes
     /// <exception cref="FormatException">The text is not a valid value.</exception>
     public static void WriteTimestamp(ProtoEncoder to, string text)
     {
-        var zoneAt = text.AsSpan().LastIndexOfAny('Z', '+', '-');
-        if (zoneAt < SecondLength
-            || !DateTime.TryParseExact(text[..SecondLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
-            || !TryReadFraction(text[SecondLength..zoneAt], out var nanos)
-            || !TryReadZone(text[zoneAt..], out var offset)
-            || ((time.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond) - offset
-                is not (>= MinTimestamp and <= MaxTimestamp and var seconds))
+        if (!TryParseTimestamp(text, out var seconds, out var nanos))
         {
             throw new FormatException($"'{text}' is no time like 2024-02-29T12:00:00Z.");
         }
@@ -58,23 +64,60 @@ internal static class ProtoTimes
     /// <inheritdoc cref="WriteTimestamp"/>
     public static void WriteDuration(ProtoEncoder to, string text)
     {
-        var sign = text.StartsWith('-') ? -1 : 1;
-        var point = text.Contains('.', StringComparison.Ordinal) ? text.IndexOf('.', StringComparison.Ordinal) : text.Length - 1;
-        if (!text.EndsWith('s')
-            || !long.TryParse(text.AsSpan(0, point).TrimStart('-'), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-            || text.StartsWith("--", StringComparison.Ordinal)
-            || seconds > MaxDuration
-            || !TryReadFraction(text[point..^1], out var nanos))
+        if (!TryParseAbsoluteDuration(text, out var seconds, out var nanos))
         {
             throw new FormatException($"'{text}' is no duration like 1.5s.");
         }
 
+        var sign = text.StartsWith('-') ? -1 : 1;
         Write(to, sign * seconds, sign * nanos);
+    }
+
+    private static bool TryParseTimestamp(string text, out long seconds, out int nanos)
+    {
+        seconds = 0;
+        nanos = 0;
+        var zoneStart = text.AsSpan().LastIndexOfAny('Z', '+', '-');
+        if (zoneStart < SecondLength)
+        {
+            return false;
+        }
+
+        var hasDateAndTime = DateTime.TryParseExact(
+            text[..SecondLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time);
+        if (!hasDateAndTime
+            || !TryReadFraction(text[SecondLength..zoneStart], out nanos)
+            || !TryReadZone(text[zoneStart..], out var offsetSeconds))
+        {
+            return false;
+        }
+
+        var localSeconds = (time.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond;
+        seconds = localSeconds - offsetSeconds;
+        return seconds is >= MinTimestamp and <= MaxTimestamp;
+    }
+
+    private static bool TryParseAbsoluteDuration(string text, out long seconds, out int nanos)
+    {
+        seconds = 0;
+        nanos = 0;
+        if (!text.EndsWith('s') || text.StartsWith("--", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var point = text.IndexOf('.', StringComparison.Ordinal);
+        var secondsEnd = point >= 0 ? point : text.Length - 1;
+        var secondsText = text.AsSpan(0, secondsEnd).TrimStart('-');
+        return long.TryParse(secondsText, NumberStyles.None, CultureInfo.InvariantCulture, out seconds)
+            && seconds <= MaxDuration
+            && TryReadFraction(text[secondsEnd..^1], out nanos);
     }
 
     private static (long Seconds, int Nanos) Read(ReadOnlySpan<byte> data)
     {
-        long seconds = 0, nanos = 0;
+        var seconds = 0L;
+        var nanos = 0;
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {
@@ -83,9 +126,16 @@ internal static class ProtoTimes
                 throw new FormatException("The time is damaged.");
             }
 
-            if (number <= 2 && wire == ProtoWire.Varint && decoder.TryReadVarint(out var bits))
+            if (number is SecondsField or NanosField && wire == ProtoWire.Varint && decoder.TryReadVarint(out var bits))
             {
-                (seconds, nanos) = number == 1 ? ((long)bits, nanos) : (seconds, (int)bits);
+                if (number == SecondsField)
+                {
+                    seconds = (long)bits;
+                }
+                else
+                {
+                    nanos = (int)bits;
+                }
             }
             else if (!decoder.TrySkip(number, wire, 0))
             {
@@ -93,21 +143,21 @@ internal static class ProtoTimes
             }
         }
 
-        return (seconds, (int)nanos);
+        return (seconds, nanos);
     }
 
-    private static void Write(ProtoEncoder to, long seconds, int nanos)
+    private static void Write(ProtoEncoder encoder, long seconds, int nanos)
     {
         if (seconds != 0)
         {
-            to.WriteTag(1, ProtoWire.Varint);
-            to.WriteVarint((ulong)seconds);
+            encoder.WriteTag(SecondsField, ProtoWire.Varint);
+            encoder.WriteVarint((ulong)seconds);
         }
 
         if (nanos != 0)
         {
-            to.WriteTag(2, ProtoWire.Varint);
-            to.WriteVarint((ulong)nanos);
+            encoder.WriteTag(NanosField, ProtoWire.Varint);
+            encoder.WriteVarint((ulong)nanos);
         }
     }
 
@@ -123,8 +173,19 @@ internal static class ProtoTimes
     private static bool TryReadFraction(string text, out int nanos)
     {
         nanos = 0;
-        return text.Length == 0 || (text.Length is > 1 and <= 10 && text[0] == '.'
-            && int.TryParse(text[1..].PadRight(9, '0'), NumberStyles.None, CultureInfo.InvariantCulture, out nanos));
+        if (text.Length == 0)
+        {
+            return true;
+        }
+
+        var digits = text[1..];
+        if (text[0] != '.' || digits.Length is 0 or > MaxFractionDigits)
+        {
+            return false;
+        }
+
+        var nanosText = digits.PadRight(MaxFractionDigits, '0');
+        return int.TryParse(nanosText, NumberStyles.None, CultureInfo.InvariantCulture, out nanos);
     }
 
     private static bool TryReadZone(string text, out int seconds)
@@ -136,7 +197,8 @@ internal static class ProtoTimes
         }
 
         var isRead = TimeSpan.TryParseExact(text[1..], "hh\\:mm", CultureInfo.InvariantCulture, out var offset);
-        seconds = (int)offset.TotalSeconds * (text[0] == '-' ? -1 : 1);
+        var sign = text[0] == '-' ? -1 : 1;
+        seconds = sign * (int)offset.TotalSeconds;
         return isRead && text[0] != 'Z';
     }
 }
