@@ -64,8 +64,15 @@ public abstract class ParsedSchema
     public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer) => FindProblemsReading(writer, new ReadingCheck());
 
     /// <inheritdoc cref="FindProblemsReading(ParsedSchema)"/>
-    public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer, ReadingCheck check) =>
-        writer.Format == Format ? FindProblems(writer, check) : ["The schemas are of different types, and neither reads data of the other"];
+    public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer, ReadingCheck check)
+    {
+        if (writer.Format != Format)
+        {
+            return ["The schemas are of different types, and neither reads data of the other"];
+        }
+
+        return FindProblems(writer, check);
+    }
 
     /// <summary>Returns the codec that converts JSON to data of this schema and back. The codec is cached.</summary>
     /// <param name="messageIndexes">
@@ -82,9 +89,16 @@ public abstract class ParsedSchema
     /// <param name="messageIndexes">Protobuf only: selects the data's message in the writer's file.</param>
     /// <exception cref="FormatException">One of the files has no such message.</exception>
     /// <exception cref="InvalidSchemaException">The schemas are too large to be compared.</exception>
-    public IJsonReader CreateJsonReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes = null) => writer.Format != Format
-        ? throw new ArgumentException($"Data of a schema in {writer.Format} cannot be read with one in {Format}.", nameof(writer))
-        : writer == this ? CreateJsonCodec(messageIndexes) : CreateReader(writer, messageIndexes);
+    public IJsonReader CreateJsonReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes = null)
+    {
+        if (writer.Format != Format)
+        {
+            throw new ArgumentException(
+                $"Data of a schema in {writer.Format} cannot be read with one in {Format}.", nameof(writer));
+        }
+
+        return writer == this ? CreateJsonCodec(messageIndexes) : CreateReader(writer, messageIndexes);
+    }
 
     /// <summary>
     /// Whether the bytes are exactly one value of this schema. To learn what is wrong, call the codec's <see cref="IJsonReader.Read"/>.
@@ -118,10 +132,18 @@ public abstract class ParsedSchema
     {
         // Search each list once, because the number of paths to a schema may double with each level.
         var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
-        return CanonicalText.Contains(text, StringComparison.Ordinal) || IsIn(_referenced);
+        return CanonicalText.Contains(text, StringComparison.Ordinal) || IsMentionedIn(_referenced);
 
-        bool IsIn(IReadOnlyList<ReferencedSchema> schemas) =>
-            seen.Add(schemas) && schemas.Any(schema => schema.Text.Contains(text, StringComparison.Ordinal) || IsIn(schema.References));
+        bool IsMentionedIn(IReadOnlyList<ReferencedSchema> schemas)
+        {
+            if (!seen.Add(schemas))
+            {
+                return false;
+            }
+
+            return schemas.Any(
+                schema => schema.Text.Contains(text, StringComparison.Ordinal) || IsMentionedIn(schema.References));
+        }
     }
 
     private protected abstract IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes);

@@ -14,14 +14,14 @@ internal static class References
         var ordered = new List<ReferencedSchema>();
         var seen = new HashSet<string>();
         var path = new List<ReferencedSchema>();
-        Visit(references);
+        VisitReferences(references);
         return ordered;
 
-        void Visit(IReadOnlyList<ReferencedSchema> level)
+        void VisitReferences(IReadOnlyList<ReferencedSchema> level)
         {
             foreach (var reference in level)
             {
-                if (path.Any(above => above.Name == reference.Name && above.Text == reference.Text))
+                if (path.Any(ancestor => ancestor.Name == reference.Name && ancestor.Text == reference.Text))
                 {
                     throw new InvalidSchemaException(
                         $"References are circular: {string.Join(" → ", path.Append(reference).Select(step => step.Name))}.");
@@ -39,7 +39,7 @@ internal static class References
                 }
 
                 path.Add(reference);
-                Visit(reference.References);
+                VisitReferences(reference.References);
                 path.RemoveAt(path.Count - 1);
                 ordered.Add(reference);
             }

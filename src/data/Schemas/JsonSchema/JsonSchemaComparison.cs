@@ -9,11 +9,14 @@ namespace Milena.Schemas;
 /// The rules compare keywords one by one, so they refuse some changes that would not affect any data. An object's content model is open (any other
 /// property is allowed), partially open (other properties must match a schema) or closed. Adding a property is compatible only with a closed model,
 /// and removing one only with an open model.
+/// <para>A <c>Check…</c> method returns false after reporting a problem. Later checks still run, to report theirs.</para>
 /// </remarks>
 internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<JsonSchemaNode>("#/")
 {
     /// <summary>How long one comparison may spend on matching property names against patterns.</summary>
     private static readonly TimeSpan MaxMatching = TimeSpan.FromSeconds(1);
+
+    private static readonly string[] DependencyKeywords = ["dependencies", "dependentRequired", "dependentSchemas"];
 
     private readonly Stopwatch _matching = new();
     private readonly JsonIdentity _identity = new();
@@ -21,23 +24,42 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     protected override int StepsOf(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        static int Count(JsonSchemaNode node, string keyword) => node.Json[keyword] is { } value ? value.Members.Count + value.Items.Count : 0;
-        int Both(string keyword) => Count(reader, keyword) + Count(writer, keyword);
         // Each property that only one schema has is matched against the patterns of the other.
-        return (int)Math.Min(
-            int.MaxValue / 2,
-            (Both("properties") * (1L + Both("patternProperties")))
-                + Both("required") + Both("enum") + Both("dependencies") + Both("dependentRequired"));
+        var steps = CountInBoth("properties") * (1L + CountInBoth("patternProperties"));
+        steps += CountInBoth("required") + CountInBoth("enum");
+        steps += CountInBoth("dependencies") + CountInBoth("dependentRequired");
+        return (int)Math.Min(int.MaxValue / 2, steps);
+
+        int CountInBoth(string keyword) => CountEntries(reader.Json[keyword]) + CountEntries(writer.Json[keyword]);
     }
 
-    protected override bool Compare(JsonSchemaNode reader, JsonSchemaNode writer) => (reader.IsCombined, writer.IsCombined) switch
+    private static int CountEntries(JsonData? value) => value is null ? 0 : value.Members.Count + value.Items.Count;
+
+    protected override bool Compare(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        (true, true) => ReadsCombined(reader, writer),
-        _ when reader.Kind == writer.Kind => ReadsKeywords(reader, writer),
-        _ => Silently(() => SufficientPairs(reader, writer).Any(pair => Reads(pair.Reader, pair.Writer)))
-            || reader.Kind == JsonSchemaKind.Any || writer.Kind == JsonSchemaKind.Nothing || (IsBytes(reader) && IsBytes(writer))
-            || Fail("TYPE_CHANGED"),
-    };
+        if (reader.IsCombined && writer.IsCombined)
+        {
+            return ReadsCombined(reader, writer);
+        }
+
+        if (reader.Kind == writer.Kind)
+        {
+            return ReadsKeywords(reader, writer);
+        }
+
+        if (Silently(() => SufficientPairs(reader, writer).Any(pair => Reads(pair.Reader, pair.Writer))))
+        {
+            return true;
+        }
+
+        var areBothBytes = IsBytes(reader) && IsBytes(writer);
+        if (reader.Kind == JsonSchemaKind.Any || writer.Kind == JsonSchemaKind.Nothing || areBothBytes)
+        {
+            return true;
+        }
+
+        return ReportChange("TYPE_CHANGED");
+    }
 
     /// <summary>Kafka Connect writes decimals as numbers or as strings, and marks both as bytes.</summary>
     private static bool IsBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
@@ -46,124 +68,260 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an intersection is valid under
     /// each of its parts. A combination of one part is both.
     /// </summary>
-    private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> SufficientPairs(JsonSchemaNode reader, JsonSchemaNode writer) =>
-        (reader, writer) switch
-        {
-            ({ IsCombined: true } and ({ Kind: not JsonSchemaKind.AllOf } or { Parts.Count: 1 }), _) => reader.Parts.Select(part => (part, writer)),
-            (_, { IsCombined: true } and ({ Kind: JsonSchemaKind.AllOf } or { Parts.Count: 1 })) => writer.Parts.Select(part => (reader, part)),
-            _ => [],
-        };
-
-    /// <summary>Compares two schemas of one kind.</summary>
-    private bool ReadsKeywords(JsonSchemaNode reader, JsonSchemaNode writer)
+    private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> SufficientPairs(
+        JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        return reader.Kind switch
+        if (reader.IsCombined && IsUnion(reader))
         {
-            JsonSchemaKind.String => Upper("maxLength", "MAX_LENGTH") & Lower("minLength", "MIN_LENGTH") & ReadsPattern(),
-            JsonSchemaKind.Number => ReadsNumber(reader, writer),
-            JsonSchemaKind.Const => _identity.Of(reader.Json["const"]!) == _identity.Of(writer.Json["const"]!) || Fail("ENUM_ARRAY_CHANGED", "const"),
-            JsonSchemaKind.Enum => ReadsEnum(reader, writer),
-            // The old schema must reject every value that the new schema rejects.
-            JsonSchemaKind.Not => Silently(() => Reads(writer.Parts[0], reader.Parts[0])) || Fail("NOT_TYPE_EXTENDED", "not"),
-            JsonSchemaKind.Object => ReadsObject(reader, writer),
-            JsonSchemaKind.Array => ReadsArray(reader, writer),
-            _ => true,
-        };
+            return reader.Parts.Select(part => (part, writer));
+        }
 
-        bool Upper(string keyword, string type) => ReadsBound(reader, writer, keyword, type, isUpper: true);
-        bool Lower(string keyword, string type) => ReadsBound(reader, writer, keyword, type, isUpper: false);
-        bool ReadsPattern() => reader.Json.TextOf("pattern") is not { } pattern || pattern == writer.Json.TextOf("pattern")
-            || Fail(writer.Json.TextOf("pattern") == null ? "PATTERN_ADDED" : "PATTERN_CHANGED", "pattern");
+        if (writer.IsCombined && IsIntersection(writer))
+        {
+            return writer.Parts.Select(part => (reader, part));
+        }
+
+        return [];
     }
 
-    private bool ReadsBound(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isUpper)
+    private static bool IsUnion(JsonSchemaNode combination) =>
+        combination.Kind != JsonSchemaKind.AllOf || combination.Parts.Count == 1;
+
+    private static bool IsIntersection(JsonSchemaNode combination) =>
+        combination.Kind == JsonSchemaKind.AllOf || combination.Parts.Count == 1;
+
+    /// <summary>Compares two schemas of one kind.</summary>
+    private bool ReadsKeywords(JsonSchemaNode reader, JsonSchemaNode writer) => reader.Kind switch
     {
-        if (JsonSchemaDocument.NumberOf(reader.Json[keyword]) is not { } bound)
+        JsonSchemaKind.String => CheckString(reader, writer),
+        JsonSchemaKind.Number => ReadsNumber(reader, writer),
+        JsonSchemaKind.Const => CheckConst(reader, writer),
+        JsonSchemaKind.Enum => ReadsEnum(reader, writer),
+        JsonSchemaKind.Not => CheckNegation(reader, writer),
+        JsonSchemaKind.Object => ReadsObject(reader, writer),
+        JsonSchemaKind.Array => ReadsArray(reader, writer),
+        _ => true,
+    };
+
+    private bool CheckString(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
+        var isReadable = ReadsBound(reader, writer, "maxLength", "MAX_LENGTH", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "minLength", "MIN_LENGTH", isUpper: false);
+
+        var readerPattern = reader.Json.TextOf("pattern");
+        var writerPattern = writer.Json.TextOf("pattern");
+        if (readerPattern != null && readerPattern != writerPattern)
+        {
+            var change = writerPattern == null ? "PATTERN_ADDED" : "PATTERN_CHANGED";
+            return ReportChange(change, "pattern");
+        }
+
+        return isReadable;
+    }
+
+    private bool CheckConst(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
+        if (_identity.Of(reader.Json["const"]!) == _identity.Of(writer.Json["const"]!))
         {
             return true;
         }
 
-        return JsonSchemaDocument.NumberOf(writer.Json[keyword]) is not { } old ? Fail(type + "_ADDED", keyword)
-            : isUpper ? bound >= old || Fail(type + "_DECREASED", keyword)
-            : bound <= old || Fail(type + "_INCREASED", keyword);
+        return ReportChange("ENUM_ARRAY_CHANGED", "const");
+    }
+
+    private bool CheckNegation(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
+        // The roles are swapped: the writer's schema must reject every value that the reader's rejects.
+        if (Silently(() => Reads(writer.Parts[0], reader.Parts[0])))
+        {
+            return true;
+        }
+
+        return ReportChange("NOT_TYPE_EXTENDED", "not");
+    }
+
+    private bool ReadsBound(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isUpper)
+    {
+        if (JsonSchemaDocument.NumberOf(reader.Json[keyword]) is not { } readerBound)
+        {
+            return true;
+        }
+
+        if (JsonSchemaDocument.NumberOf(writer.Json[keyword]) is not { } writerBound)
+        {
+            return ReportChange(type + "_ADDED", keyword);
+        }
+
+        if (isUpper && readerBound < writerBound)
+        {
+            return ReportChange(type + "_DECREASED", keyword);
+        }
+
+        if (!isUpper && readerBound > writerBound)
+        {
+            return ReportChange(type + "_INCREASED", keyword);
+        }
+
+        return true;
+    }
+
+    private bool CheckFlagNotAdded(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type)
+    {
+        if (reader.Json[keyword] is { IsTrue: true } && writer.Json[keyword] is not { IsTrue: true })
+        {
+            return ReportChange(type, keyword);
+        }
+
+        return true;
     }
 
     private bool ReadsNumber(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var reads = ReadsBound(reader, writer, "maximum", "MAXIMUM", isUpper: true)
-            & ReadsBound(reader, writer, "minimum", "MINIMUM", isUpper: false)
-            & ReadsBound(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM", isUpper: true)
-            & ReadsBound(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM", isUpper: false);
+        var isReadable = ReadsBound(reader, writer, "maximum", "MAXIMUM", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "minimum", "MINIMUM", isUpper: false);
+        isReadable &= ReadsBound(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM", isUpper: false);
+
         // In draft 4, these keywords are booleans that make a bound exclusive.
-        foreach (var (keyword, type) in new[] { ("exclusiveMaximum", "EXCLUSIVE_MAXIMUM_ADDED"), ("exclusiveMinimum", "EXCLUSIVE_MINIMUM_ADDED") })
+        isReadable &= CheckFlagNotAdded(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM_ADDED");
+        isReadable &= CheckFlagNotAdded(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM_ADDED");
+
+        isReadable &= CheckMultipleOf(reader, writer);
+        if (reader.IsInteger && !writer.IsInteger)
         {
-            reads &= reader.Json[keyword] is not { IsTrue: true } || writer.Json[keyword] is { IsTrue: true } || Fail(type, keyword);
+            return ReportChange("TYPE_NARROWED");
         }
 
-        if (MultipleOf(reader) is { } step)
+        return isReadable;
+    }
+
+    private bool CheckMultipleOf(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
+        if (FindDivisor(reader) is not { } readerDivisor)
         {
-            reads &= MultipleOf(writer) switch
-            {
-                null => Fail("MULTIPLE_OF_ADDED", "multipleOf"),
-                { } old when old % step == 0 => true,
-                { } old when old != 0 && step % old == 0 => Fail("MULTIPLE_OF_EXPANDED", "multipleOf"),
-                _ => Fail("MULTIPLE_OF_CHANGED", "multipleOf"),
-            };
+            return true;
         }
 
-        return reads & (!reader.IsInteger || writer.IsInteger || Fail("TYPE_NARROWED"));
+        if (FindDivisor(writer) is not { } writerDivisor)
+        {
+            return ReportChange("MULTIPLE_OF_ADDED", "multipleOf");
+        }
 
-        // Uses decimal, because in binary floating point 0.3 is not a multiple of 0.1.
-        static decimal? MultipleOf(JsonSchemaNode node) =>
-            node.Json["multipleOf"] is { Kind: JsonKind.Number } value
-            && decimal.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number != 0 ? number : null;
+        if (writerDivisor % readerDivisor == 0)
+        {
+            return true;
+        }
+
+        var change = readerDivisor % writerDivisor == 0 ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED";
+        return ReportChange(change, "multipleOf");
+    }
+
+    // Uses decimal, because in binary floating point 0.3 is not a multiple of 0.1.
+    private static decimal? FindDivisor(JsonSchemaNode node)
+    {
+        if (node.Json["multipleOf"] is { Kind: JsonKind.Number } value
+            && decimal.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var divisor)
+            && divisor != 0)
+        {
+            return divisor;
+        }
+
+        return null;
     }
 
     private bool ReadsEnum(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var accepted = reader.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
-        var written = writer.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
-        return written.IsSubsetOf(accepted) || Fail(accepted.IsSubsetOf(written) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED", "enum");
+        var readerValues = reader.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
+        var writerValues = writer.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
+        if (writerValues.IsSubsetOf(readerValues))
+        {
+            return true;
+        }
+
+        var change = readerValues.IsSubsetOf(writerValues) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED";
+        return ReportChange(change, "enum");
     }
 
     private bool ReadsCombined(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var news = Distinct(reader);
-        var olds = Distinct(writer);
-        // anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword meaningless.
-        var keepsMeaning = (writer.Kind, olds.Count, reader.Kind, news.Count) is (_, _, JsonSchemaKind.AnyOf, _) or (_, 1, _, 1)
-            or (_, 1, JsonSchemaKind.OneOf, _) or (JsonSchemaKind.AllOf, _, _, 1);
-        return reader.Kind == writer.Kind || keepsMeaning ? ReadsCount() & ReadsParts() : Fail("COMBINED_TYPE_CHANGED");
+        var readerParts = GetDistinctParts(reader);
+        var writerParts = GetDistinctParts(writer);
+        if (!CanReplaceKeyword(reader.Kind, readerParts.Count, writer.Kind, writerParts.Count))
+        {
+            return ReportChange("COMBINED_TYPE_CHANGED");
+        }
 
         // Each part narrows an intersection, and widens a union.
-        bool ReadsCount() => (news.Count - olds.Count) switch
+        var isReadable = true;
+        if (readerParts.Count > writerParts.Count && reader.Kind == JsonSchemaKind.AllOf)
         {
-            > 0 when reader.Kind == JsonSchemaKind.AllOf => Fail("PRODUCT_TYPE_EXTENDED"),
-            < 0 when writer.Kind != JsonSchemaKind.AllOf => Fail("SUM_TYPE_NARROWED"),
-            _ => true,
-        };
+            isReadable = ReportChange("PRODUCT_TYPE_EXTENDED");
+        }
+        else if (readerParts.Count < writerParts.Count && writer.Kind != JsonSchemaKind.AllOf)
+        {
+            isReadable = ReportChange("SUM_TYPE_NARROWED");
+        }
 
-        bool ReadsParts() => Matches(news, olds) == Math.Min(news.Count, olds.Count) || Fail("COMBINED_TYPE_SUBSCHEMAS_CHANGED");
+        if (Matches(readerParts, writerParts) != Math.Min(readerParts.Count, writerParts.Count))
+        {
+            return ReportChange("COMBINED_TYPE_SUBSCHEMAS_CHANGED");
+        }
 
-        List<JsonSchemaNode> Distinct(JsonSchemaNode node) =>
-            [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
+        return isReadable;
     }
+
+    /// <summary>
+    /// anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword
+    /// meaningless.
+    /// </summary>
+    private static bool CanReplaceKeyword(JsonSchemaKind reader, int readerParts, JsonSchemaKind writer, int writerParts)
+    {
+        if (reader == writer || reader == JsonSchemaKind.AnyOf)
+        {
+            return true;
+        }
+
+        if (writerParts == 1)
+        {
+            return readerParts == 1 || reader == JsonSchemaKind.OneOf;
+        }
+
+        return readerParts == 1 && writer == JsonSchemaKind.AllOf;
+    }
+
+    private List<JsonSchemaNode> GetDistinctParts(JsonSchemaNode node) =>
+        [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
 
     /// <summary>The size of the maximum bipartite matching that pairs each writer's part with a different reader's part that can read it.</summary>
     private int Matches(List<JsonSchemaNode> readers, List<JsonSchemaNode> writers)
     {
-        var writerOf = new int?[readers.Count];
-        return writers.Select((_, i) => i).Count(i => Assign(i, new HashSet<int>()));
+        var writerByReader = new int?[readers.Count];
+        var matches = 0;
+        for (var writer = 0; writer < writers.Count; writer++)
+        {
+            if (TryAssignReader(writer, triedReaders: []))
+            {
+                matches++;
+            }
+        }
 
-        bool Assign(int writer, HashSet<int> tried)
+        return matches;
+
+        bool TryAssignReader(int writer, HashSet<int> triedReaders)
         {
             for (var i = 0; i < readers.Count; i++)
             {
                 var reader = readers[i];
-                if (!tried.Contains(i) && Silently(() => Reads(reader, writers[writer])) && tried.Add(i)
-                    && (writerOf[i] is not { } other || Assign(other, tried)))
+                if (triedReaders.Contains(i) || !Silently(() => Reads(reader, writers[writer])))
                 {
-                    writerOf[i] = writer;
+                    continue;
+                }
+
+                // Take the reader if it is free, or if its current writer can move to another reader.
+                triedReaders.Add(i);
+                if (writerByReader[i] is not { } currentWriter || TryAssignReader(currentWriter, triedReaders))
+                {
+                    writerByReader[i] = writer;
                     return true;
                 }
             }
@@ -174,75 +332,172 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool ReadsObject(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var news = PropertiesOf(reader);
-        var olds = PropertiesOf(writer);
-        var required = RequiredOf(reader);
-        var wasRequired = RequiredOf(writer);
-        return Within("required", () => All(olds.Keys.Where(news.ContainsKey), (name, _) =>
-                wasRequired.Contains(name) || !required.Contains(name) || news[name]["default"] != null || Fail("REQUIRED_ATTRIBUTE_ADDED", name)))
-            & Within("properties", () => All(olds.Keys.Union(news.Keys).ToList(), (name, _) => Within(name, () =>
-                !news.TryGetValue(name, out var added) ? ReadsRemoved(reader, name, writer.At(olds[name]))
-                : !olds.TryGetValue(name, out var old) ? ReadsAdded(reader.At(added), writer, name, required.Contains(name), added["default"] != null)
-                : Reads(reader.At(added), writer.At(old)))))
-            & Within("dependencies", () => ReadsDependencies(reader, writer))
-            & ReadsRest(reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient)
-            & ReadsRest(reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient)
-            & ReadsBound(reader, writer, "maxProperties", "MAX_PROPERTIES", isUpper: true)
-            & ReadsBound(reader, writer, "minProperties", "MIN_PROPERTIES", isUpper: false);
+        var required = GetRequiredNames(reader);
+        var isReadable = CheckNewlyRequiredProperties(reader, writer, required);
+        foreach (var name in GetProperties(writer).Keys.Union(GetProperties(reader).Keys))
+        {
+            var isRequired = required.Contains(name);
+            isReadable &= Within($"properties/{name}", () => CheckProperty(reader, writer, name, isRequired));
+        }
 
-        static OrderedDictionary<string, JsonData> PropertiesOf(JsonSchemaNode node) => node.Json["properties"]?.Members ?? [];
-        static HashSet<string> RequiredOf(JsonSchemaNode node) => node.Json["required"]?.Items.Select(name => name.Text).ToHashSet() ?? [];
+        isReadable &= Within("dependencies", () => ReadsDependencies(reader, writer));
+        isReadable &= ReadsRest(reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient);
+        isReadable &= ReadsRest(reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient);
+        isReadable &= ReadsBound(reader, writer, "maxProperties", "MAX_PROPERTIES", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "minProperties", "MIN_PROPERTIES", isUpper: false);
+        return isReadable;
     }
 
-    private bool ReadsRemoved(JsonSchemaNode reader, string name, JsonSchemaNode old)
+    private static OrderedDictionary<string, JsonData> GetProperties(JsonSchemaNode node) =>
+        node.Json["properties"]?.Members ?? [];
+
+    private static HashSet<string> GetRequiredNames(JsonSchemaNode node) =>
+        node.Json["required"]?.Items.Select(name => name.Text).ToHashSet() ?? [];
+
+    private bool CheckNewlyRequiredProperties(JsonSchemaNode reader, JsonSchemaNode writer, HashSet<string> required)
     {
-        if (IsOpen(reader))
+        var readerProperties = GetProperties(reader);
+        var requiredByWriter = GetRequiredNames(writer);
+        var isReadable = true;
+        foreach (var name in GetProperties(writer).Keys.Where(readerProperties.ContainsKey))
+        {
+            var isNewlyRequired = required.Contains(name) && !requiredByWriter.Contains(name);
+            if (isNewlyRequired && readerProperties[name]["default"] == null)
+            {
+                isReadable = ReportChange("REQUIRED_ATTRIBUTE_ADDED", $"required/{name}");
+            }
+        }
+
+        return isReadable;
+    }
+
+    private bool CheckProperty(JsonSchemaNode reader, JsonSchemaNode writer, string name, bool isRequired)
+    {
+        var readerProperty = reader.Json["properties"]?[name];
+        var writerProperty = writer.Json["properties"]?[name];
+        if (readerProperty == null)
+        {
+            return ReadsRemoved(reader, name, writer.At(writerProperty));
+        }
+
+        if (writerProperty == null)
+        {
+            var hasDefault = readerProperty["default"] != null;
+            return ReadsAdded(reader.At(readerProperty), writer, name, isRequired, hasDefault);
+        }
+
+        return Reads(reader.At(readerProperty), writer.At(writerProperty));
+    }
+
+    private bool ReadsRemoved(JsonSchemaNode reader, string name, JsonSchemaNode removed)
+    {
+        if (IsOpenObject(reader))
         {
             return true;
         }
 
-        return RestOf(reader, name) is { } rest
-            ? Reads(rest, old) || check.Lenient || Fail("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL")
-            : old.Kind == JsonSchemaKind.Nothing || check.Lenient || Fail("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL");
+        if (RestOf(reader, name) is { } undeclared)
+        {
+            if (!Reads(undeclared, removed) && !check.Lenient)
+            {
+                return ReportChange("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
+            }
+        }
+        else if (removed.Kind != JsonSchemaKind.Nothing && !check.Lenient)
+        {
+            return ReportChange("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL");
+        }
+
+        return true;
     }
 
     private bool ReadsAdded(JsonSchemaNode added, JsonSchemaNode writer, string name, bool isRequired, bool hasDefault)
     {
-        if (IsOpen(writer))
+        if (IsOpenObject(writer))
         {
-            // Old data may hold anything under this name.
-            return added.Kind == JsonSchemaKind.Any || (check.Lenient && (!isRequired || hasDefault)) || Fail(
-                !isRequired ? "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
-                : hasDefault ? "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL"
-                : "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL");
+            return CheckPropertyAddedToOpenObject(added, isRequired, hasDefault);
         }
 
-        return (RestOf(writer, name) is not { } rest || Reads(added, rest) || check.Lenient
-                || Fail("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"))
-            & (!isRequired || hasDefault || Fail("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL"));
+        var isReadable = true;
+        if (RestOf(writer, name) is { } undeclared && !Reads(added, undeclared) && !check.Lenient)
+        {
+            isReadable = ReportChange("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
+        }
+
+        if (isRequired && !hasDefault)
+        {
+            return ReportChange("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL");
+        }
+
+        return isReadable;
     }
 
-    /// <summary>Whether every property, or item, without a schema of its own is accepted.</summary>
-    private static bool IsOpen(JsonSchemaNode node, bool ofItems = false) =>
-        (ofItems ? AdditionalItems(node) : node.Json["additionalProperties"]) is { } additional
-            ? node.At(additional).Kind == JsonSchemaKind.Any && (ofItems || node.Json["patternProperties"] == null)
-            : (node.Json[ofItems ? "unevaluatedItems" : "unevaluatedProperties"] is not { } unevaluated
-                || node.At(unevaluated).Kind == JsonSchemaKind.Any)
-                && (ofItems || node.Json["patternProperties"] is not { Members.Count: > 0 });
+    private bool CheckPropertyAddedToOpenObject(JsonSchemaNode added, bool isRequired, bool hasDefault)
+    {
+        // Old data may hold anything under this name.
+        if (added.Kind == JsonSchemaKind.Any)
+        {
+            return true;
+        }
+
+        if (isRequired && !hasDefault)
+        {
+            return ReportChange("REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL");
+        }
+
+        if (check.Lenient)
+        {
+            return true;
+        }
+
+        if (isRequired)
+        {
+            return ReportChange("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL");
+        }
+
+        return ReportChange("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL");
+    }
+
+    /// <summary>Whether every property without a schema of its own is accepted.</summary>
+    private static bool IsOpenObject(JsonSchemaNode node)
+    {
+        var patterns = node.Json["patternProperties"];
+        if (node.Json["additionalProperties"] is { } additional)
+        {
+            return node.At(additional).Kind == JsonSchemaKind.Any && patterns == null;
+        }
+
+        var unevaluated = node.At(node.Json["unevaluatedProperties"]);
+        return unevaluated.Kind == JsonSchemaKind.Any && patterns is not { Members.Count: > 0 };
+    }
+
+    /// <summary>Whether every item without a schema of its own is accepted.</summary>
+    private static bool IsOpenArray(JsonSchemaNode node)
+    {
+        var undeclared = node.At(AdditionalItems(node) ?? node.Json["unevaluatedItems"]);
+        return undeclared.Kind == JsonSchemaKind.Any;
+    }
 
     /// <summary>The schema for a property that has no schema of its own; null if such a property is refused or may have any value.</summary>
     private JsonSchemaNode? RestOf(JsonSchemaNode node, string name)
     {
-        var pattern = node.Json["patternProperties"]?.Members.FirstOrDefault(member => IsMatch(member.Key, name)).Value;
-        var rest = pattern ?? node.Json["additionalProperties"] ?? node.Json["unevaluatedProperties"];
-        return rest == null || (pattern == null && node.At(rest).Kind is JsonSchemaKind.Any or JsonSchemaKind.Nothing) ? null : node.At(rest);
+        var patterns = node.Json["patternProperties"]?.Members;
+        var patternSchema = patterns?.FirstOrDefault(member => IsMatch(member.Key, name)).Value;
+        if (patternSchema != null)
+        {
+            return node.At(patternSchema);
+        }
+
+        var undeclared = node.At(node.Json["additionalProperties"] ?? node.Json["unevaluatedProperties"]);
+        return undeclared.Kind is JsonSchemaKind.Any or JsonSchemaKind.Nothing ? null : undeclared;
     }
 
     private bool IsMatch(string pattern, string name)
     {
         if (!_patterns.TryGetValue(pattern, out var regex))
         {
-            _patterns[pattern] = regex = Compile(pattern);
+            regex = Compile(pattern);
+            _patterns[pattern] = regex;
         }
 
         if (_matching.Elapsed > MaxMatching)
@@ -286,92 +541,208 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool ReadsDependencies(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var olds = DependenciesOf(writer);
-        return All(DependenciesOf(reader), (dependency, _) => Within(dependency.Key, () =>
+        var writerDependencies = GetDependencies(writer);
+        var isReadable = true;
+        foreach (var (name, readerDependency) in GetDependencies(reader))
         {
-            var isList = dependency.Value.Kind == JsonKind.Array;
-            if (!olds.TryGetValue(dependency.Key, out var old) || (old.Kind == JsonKind.Array) != isList)
+            var writerDependency = writerDependencies.GetValueOrDefault(name);
+            if (readerDependency.Kind == JsonKind.Array)
             {
-                return Fail(isList ? "DEPENDENCY_ARRAY_ADDED" : "DEPENDENCY_SCHEMA_ADDED");
+                isReadable &= CheckDependentNames(name, readerDependency, writerDependency);
             }
-
-            if (!isList)
+            else if (writerDependency is null or { Kind: JsonKind.Array })
             {
-                return Reads(reader.At(dependency.Value), writer.At(old));
+                isReadable = ReportChange("DEPENDENCY_SCHEMA_ADDED", name);
             }
+            else
+            {
+                isReadable &= Within(name, () => Reads(reader.At(readerDependency), writer.At(writerDependency)));
+            }
+        }
 
-            var names = dependency.Value.Items.Select(name => name.Text).ToHashSet();
-            var before = old.Items.Select(name => name.Text).ToHashSet();
-            return names.IsSubsetOf(before) || Fail(before.IsSubsetOf(names) ? "DEPENDENCY_ARRAY_EXTENDED" : "DEPENDENCY_ARRAY_CHANGED");
-        }));
-
-        static Dictionary<string, JsonData> DependenciesOf(JsonSchemaNode node) =>
-            new[] { "dependencies", "dependentRequired", "dependentSchemas" }.SelectMany(keyword => node.Json[keyword]?.Members.AsEnumerable() ?? [])
-                .DistinctBy(member => member.Key).ToDictionary();
+        return isReadable;
     }
+
+    private bool CheckDependentNames(string property, JsonData readerDependency, JsonData? writerDependency)
+    {
+        if (writerDependency is not { Kind: JsonKind.Array })
+        {
+            return ReportChange("DEPENDENCY_ARRAY_ADDED", property);
+        }
+
+        var readerNames = readerDependency.Items.Select(name => name.Text).ToHashSet();
+        var writerNames = writerDependency.Items.Select(name => name.Text).ToHashSet();
+        if (readerNames.IsSubsetOf(writerNames))
+        {
+            return true;
+        }
+
+        var change = writerNames.IsSubsetOf(readerNames) ? "DEPENDENCY_ARRAY_EXTENDED" : "DEPENDENCY_ARRAY_CHANGED";
+        return ReportChange(change, property);
+    }
+
+    private static Dictionary<string, JsonData> GetDependencies(JsonSchemaNode node) => DependencyKeywords
+        .SelectMany(keyword => node.Json[keyword]?.Members.AsEnumerable() ?? [])
+        .DistinctBy(member => member.Key)
+        .ToDictionary();
 
     /// <summary>Compares the constraints on properties or items that have no schema of their own.</summary>
     private bool ReadsRest(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
     {
-        var isItems = keyword == "additionalItems";
-        var rest = reader.At(isItems ? AdditionalItems(reader) : reader.Json[keyword]);
-        var before = writer.At(isItems ? AdditionalItems(writer) : writer.Json[keyword]);
-        return Within(keyword, () => rest.Kind == JsonSchemaKind.Any || before.Kind == JsonSchemaKind.Nothing
-            || (rest.Kind == JsonSchemaKind.Nothing ? isLenient || Fail(type + "_REMOVED")
-                : before.Kind == JsonSchemaKind.Any ? isLenient || Fail(type + "_NARROWED")
-                : Reads(rest, before)));
+        var readerContent = GetKeywordSchema(reader, keyword);
+        var writerContent = GetKeywordSchema(writer, keyword);
+        if (readerContent.Kind == JsonSchemaKind.Any || writerContent.Kind == JsonSchemaKind.Nothing)
+        {
+            return true;
+        }
+
+        if (readerContent.Kind != JsonSchemaKind.Nothing && writerContent.Kind != JsonSchemaKind.Any)
+        {
+            return Within(keyword, () => Reads(readerContent, writerContent));
+        }
+
+        if (isLenient)
+        {
+            return true;
+        }
+
+        var suffix = readerContent.Kind == JsonSchemaKind.Nothing ? "_REMOVED" : "_NARROWED";
+        return ReportChange(type + suffix, keyword);
+    }
+
+    private static JsonSchemaNode GetKeywordSchema(JsonSchemaNode node, string keyword)
+    {
+        var schema = keyword == "additionalItems" ? AdditionalItems(node) : node.Json[keyword];
+        return node.At(schema);
     }
 
     private bool ReadsArray(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var news = TupleOf(reader);
-        var olds = TupleOf(writer);
-        return Within("items", () => ReadsItems(reader, writer))
-            & All(Enumerable.Range(0, Math.Max(news.Count, olds.Count)), (i, _) => Within($"items/{i.ToString(CultureInfo.InvariantCulture)}", () =>
-                i >= news.Count ? RestReadsItem(reader, writer.At(olds[i]))
-                : i >= olds.Count ? ItemReadsRest(reader.At(news[i]), writer)
-                : Reads(reader.At(news[i]), writer.At(olds[i]))))
-            & ReadsRest(reader, writer, "additionalItems", "ADDITIONAL_ITEMS", isLenient: false)
-            & ReadsRest(reader, writer, "unevaluatedItems", "UNEVALUATED_ITEMS", isLenient: false)
-            & ReadsBound(reader, writer, "maxItems", "MAX_ITEMS", isUpper: true)
-            & ReadsBound(reader, writer, "minItems", "MIN_ITEMS", isUpper: false)
-            & ReadsBound(reader, writer, "maxContains", "MAX_CONTAINS", isUpper: true)
-            & ReadsBound(reader, writer, "minContains", "MIN_CONTAINS", isUpper: false)
-            & (reader.Json["uniqueItems"] is not { IsTrue: true } || writer.Json["uniqueItems"] is { IsTrue: true }
-                || Fail("UNIQUE_ITEMS_ADDED", "uniqueItems"));
+        var isReadable = Within("items", () => ReadsItems(reader, writer));
+        var tupleLength = Math.Max(GetTupleItems(reader).Count, GetTupleItems(writer).Count);
+        foreach (var index in Enumerable.Range(0, tupleLength))
+        {
+            var path = $"items/{index.ToString(CultureInfo.InvariantCulture)}";
+            isReadable &= Within(path, () => CheckTupleItem(reader, writer, index));
+        }
 
-        static IReadOnlyList<JsonData> TupleOf(JsonSchemaNode node) => node.Json["prefixItems"]?.Items ?? node.Json["items"]?.Items ?? [];
+        isReadable &= ReadsRest(reader, writer, "additionalItems", "ADDITIONAL_ITEMS", isLenient: false);
+        isReadable &= ReadsRest(reader, writer, "unevaluatedItems", "UNEVALUATED_ITEMS", isLenient: false);
+        isReadable &= ReadsBound(reader, writer, "maxItems", "MAX_ITEMS", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "minItems", "MIN_ITEMS", isUpper: false);
+        isReadable &= ReadsBound(reader, writer, "maxContains", "MAX_CONTAINS", isUpper: true);
+        isReadable &= ReadsBound(reader, writer, "minContains", "MIN_CONTAINS", isUpper: false);
+        isReadable &= CheckFlagNotAdded(reader, writer, "uniqueItems", "UNIQUE_ITEMS_ADDED");
+        return isReadable;
     }
 
+    private static IReadOnlyList<JsonData> GetTupleItems(JsonSchemaNode node) =>
+        node.Json["prefixItems"]?.Items ?? node.Json["items"]?.Items ?? [];
+
     /// <summary>Compares the schemas that apply to all items of an array.</summary>
-    private bool ReadsItems(JsonSchemaNode reader, JsonSchemaNode writer) =>
-        AllItems(reader) is not { } items || (AllItems(writer) is { } old ? Reads(reader.At(items), writer.At(old))
-            : reader.At(items).Kind == JsonSchemaKind.Any || Fail("SCHEMA_ADDED"));
+    private bool ReadsItems(JsonSchemaNode reader, JsonSchemaNode writer)
+    {
+        if (AllItems(reader) is not { } readerItems)
+        {
+            return true;
+        }
 
-    private bool RestReadsItem(JsonSchemaNode reader, JsonSchemaNode old) => IsOpen(reader, ofItems: true)
-        || (RestOfItems(reader) is { } rest
-            ? Reads(reader.At(rest), old) || Fail("ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL")
-            : old.Kind == JsonSchemaKind.Nothing || Fail("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL"));
+        if (AllItems(writer) is { } writerItems)
+        {
+            return Reads(reader.At(readerItems), writer.At(writerItems));
+        }
 
-    private bool ItemReadsRest(JsonSchemaNode added, JsonSchemaNode writer) => IsOpen(writer, ofItems: true)
-        ? added.Kind == JsonSchemaKind.Any || Fail("ITEM_ADDED_TO_OPEN_CONTENT_MODEL")
-        : RestOfItems(writer) is not { } rest || Reads(added, writer.At(rest))
-            || Fail("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
+        if (reader.At(readerItems).Kind != JsonSchemaKind.Any)
+        {
+            return ReportChange("SCHEMA_ADDED");
+        }
 
-    private static JsonData? AllItems(JsonSchemaNode node) =>
-        node.Json["prefixItems"] == null && node.Json["items"] is { Kind: not JsonKind.Array } items ? items : null;
+        return true;
+    }
+
+    private bool CheckTupleItem(JsonSchemaNode reader, JsonSchemaNode writer, int index)
+    {
+        var readerItems = GetTupleItems(reader);
+        var writerItems = GetTupleItems(writer);
+        if (index >= readerItems.Count)
+        {
+            return RestReadsItem(reader, writer.At(writerItems[index]));
+        }
+
+        if (index >= writerItems.Count)
+        {
+            return ItemReadsRest(reader.At(readerItems[index]), writer);
+        }
+
+        return Reads(reader.At(readerItems[index]), writer.At(writerItems[index]));
+    }
+
+    private bool RestReadsItem(JsonSchemaNode reader, JsonSchemaNode removed)
+    {
+        if (IsOpenArray(reader))
+        {
+            return true;
+        }
+
+        if (RestOfItems(reader) is { } undeclared)
+        {
+            if (!Reads(reader.At(undeclared), removed))
+            {
+                return ReportChange("ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
+            }
+        }
+        else if (removed.Kind != JsonSchemaKind.Nothing)
+        {
+            return ReportChange("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL");
+        }
+
+        return true;
+    }
+
+    private bool ItemReadsRest(JsonSchemaNode added, JsonSchemaNode writer)
+    {
+        if (IsOpenArray(writer))
+        {
+            if (added.Kind != JsonSchemaKind.Any)
+            {
+                return ReportChange("ITEM_ADDED_TO_OPEN_CONTENT_MODEL");
+            }
+        }
+        else if (RestOfItems(writer) is { } undeclared && !Reads(added, writer.At(undeclared)))
+        {
+            return ReportChange("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
+        }
+
+        return true;
+    }
+
+    private static JsonData? AllItems(JsonSchemaNode node)
+    {
+        var isTuple = node.Json["prefixItems"] != null || node.Json["items"] is { Kind: JsonKind.Array };
+        return isTuple ? null : node.Json["items"];
+    }
 
     /// <summary>The schema of the items after a tuple. Since draft 2020-12, its keyword is <c>items</c>.</summary>
-    private static JsonData? AdditionalItems(JsonSchemaNode node) =>
-        node.Json["prefixItems"] != null ? node.Json["items"]
-        : node.Json["items"] is null or { Kind: JsonKind.Array } ? node.Json["additionalItems"]
-        : null;
+    private static JsonData? AdditionalItems(JsonSchemaNode node)
+    {
+        if (node.Json["prefixItems"] != null)
+        {
+            return node.Json["items"];
+        }
+
+        return node.Json["items"] is null or { Kind: JsonKind.Array } ? node.Json["additionalItems"] : null;
+    }
 
     /// <summary>The schema for the items after a tuple; null if there is no such schema, or if such items are refused.</summary>
-    private static JsonData? RestOfItems(JsonSchemaNode node) =>
-        (AdditionalItems(node) ?? node.Json["unevaluatedItems"]) is { IsFalse: false } rest ? rest : null;
+    private static JsonData? RestOfItems(JsonSchemaNode node)
+    {
+        var schema = AdditionalItems(node) ?? node.Json["unevaluatedItems"];
+        return schema is { IsFalse: false } ? schema : null;
+    }
 
-    private bool Fail(string type, string keyword) => Within(keyword, () => Fail(type));
+    /// <returns>Always false.</returns>
+    private bool ReportChange(string type, string relativePath) => Within(relativePath, () => ReportChange(type));
 
-    private bool Fail(string type) => Fail(path => JsonSchemaProblems.Describe(type, path, check));
+    /// <returns>Always false.</returns>
+    private bool ReportChange(string type) => Fail(path => JsonSchemaProblems.Describe(type, path, check));
 }

@@ -28,6 +28,9 @@ internal sealed class JsonSchemaDocument
 
     private static readonly string[] Texts = ["$id", "$ref", "$anchor", "$dynamicAnchor", "$dynamicRef", "pattern", "title", "$schema"];
 
+    private static readonly (string Keyword, JsonSchemaKind Kind)[] CombiningKeywords =
+        [("allOf", JsonSchemaKind.AllOf), ("anyOf", JsonSchemaKind.AnyOf), ("oneOf", JsonSchemaKind.OneOf)];
+
     private static readonly (JsonSchemaKind Kind, string[] Keywords)[] Hints =
     [
         (JsonSchemaKind.String, ["minLength", "maxLength", "pattern"]),
@@ -51,8 +54,10 @@ internal sealed class JsonSchemaDocument
 
     public JsonSchemaDocument(JsonData root, IEnumerable<(string Name, JsonData Schema)> references, bool isStrict)
     {
-        _hidesSiblings = root.TextOf("$schema") is not { } draft
-            || !(draft.Contains("2019-09", StringComparison.Ordinal) || draft.Contains("2020-12", StringComparison.Ordinal));
+        var draft = root.TextOf("$schema") ?? "";
+        var isAfterDraft7 = draft.Contains("2019-09", StringComparison.Ordinal)
+            || draft.Contains("2020-12", StringComparison.Ordinal);
+        _hidesSiblings = !isAfterDraft7;
         foreach (var (name, schema) in references)
         {
             var uri = Absolute(Base, name);
@@ -61,6 +66,7 @@ internal sealed class JsonSchemaDocument
             Visit(schema, uri, "");
         }
 
+        // Set only now, so that the referenced schemas above are read leniently.
         _isStrict = isStrict;
         _resources[Base] = root;
         Visit(root, Base, "");
@@ -88,27 +94,26 @@ internal sealed class JsonSchemaDocument
 
     public JsonSchemaNode NodeOf(JsonData schema) => _nodes.GetOrAdd(schema, Read);
 
-    private static string Absolute(string baseUri, string reference) =>
-        Uri.TryCreate(baseUri, UriKind.Absolute, out var from) && Uri.TryCreate(from, reference, out var uri) ? uri.AbsoluteUri : reference;
+    private static string Absolute(string baseUri, string reference)
+    {
+        if (Uri.TryCreate(baseUri, UriKind.Absolute, out var parsedBase) && Uri.TryCreate(parsedBase, reference, out var uri))
+        {
+            return uri.AbsoluteUri;
+        }
+
+        return reference;
+    }
 
     /// <summary>Collects the identifiers of a schema and its subschemas, and checks that the values of keywords have the right form.</summary>
-    private void Visit(JsonData schema, string baseUri, string place)
+    private void Visit(JsonData schema, string baseUri, string path)
     {
         if (schema.Kind != JsonKind.Object)
         {
-            Check(schema.Kind == JsonKind.Boolean, place, "is no schema: neither an object nor true or false");
+            Check(schema.Kind == JsonKind.Boolean, path, "is no schema: neither an object nor true or false");
             return;
         }
 
-        // Draft 4 uses "id" instead of "$id". A property that is named "id" is not mistaken for it, because its value is not a string.
-        if ((schema.TextOf("$id") ?? schema.TextOf("id")) is { } id && (!_hidesSiblings || schema["$ref"] == null))
-        {
-            baseUri = Absolute(baseUri, id);
-            _resources.TryAdd(baseUri.TrimEnd('#'), schema);
-            baseUri = baseUri.Split('#')[0];
-            _resources.TryAdd(baseUri, schema);
-        }
-
+        baseUri = RegisterId(schema, baseUri);
         _bases[schema] = baseUri;
         if (schema.TextOf("$ref") != null || DynamicReferenceOf(schema) != null)
         {
@@ -122,77 +127,102 @@ internal sealed class JsonSchemaDocument
 
         foreach (var (keyword, value) in schema.Members)
         {
-            var at = $"{place}/{keyword}";
-            if (Schemas.Contains(keyword) || (keyword == "items" && value.Kind != JsonKind.Array))
+            var keywordPath = $"{path}/{keyword}";
+            var isSingleItemsSchema = keyword == "items" && value.Kind != JsonKind.Array;
+            if (Schemas.Contains(keyword) || isSingleItemsSchema)
             {
-                Visit(value, baseUri, at);
+                Visit(value, baseUri, keywordPath);
             }
             else if (SchemaLists.Contains(keyword) || keyword == "items")
             {
-                Check(value.Kind == JsonKind.Array && (value.Items.Count > 0 || keyword == "items"), at, "is no list of schemas");
+                var hasEnoughItems = value.Items.Count > 0 || keyword == "items";
+                Check(value.Kind == JsonKind.Array && hasEnoughItems, keywordPath, "is no list of schemas");
                 for (var i = 0; i < value.Items.Count; i++)
                 {
-                    Visit(value.Items[i], baseUri, $"{at}/{i.ToString(CultureInfo.InvariantCulture)}");
+                    Visit(value.Items[i], baseUri, $"{keywordPath}/{i.ToString(CultureInfo.InvariantCulture)}");
                 }
             }
             else if (SchemaMaps.Contains(keyword) || keyword == "dependencies")
             {
-                Check(value.Kind == JsonKind.Object, at, "is no object of schemas");
-                foreach (var (name, member) in value.Members.Where(member => keyword != "dependencies" || member.Value.Kind != JsonKind.Array))
+                Check(value.Kind == JsonKind.Object, keywordPath, "is no object of schemas");
+                foreach (var (name, member) in value.Members)
                 {
-                    Visit(member, baseUri, $"{at}/{name}");
+                    var isListOfNames = keyword == "dependencies" && member.Kind == JsonKind.Array;
+                    if (!isListOfNames)
+                    {
+                        Visit(member, baseUri, $"{keywordPath}/{name}");
+                    }
                 }
             }
             else
             {
-                CheckValue(keyword, value, at);
+                CheckValue(keyword, value, keywordPath);
             }
         }
     }
 
-    private void CheckValue(string keyword, JsonData value, string at)
+    /// <returns>The base URI within the schema.</returns>
+    private string RegisterId(JsonData schema, string outerBaseUri)
+    {
+        // Draft 4 uses "id" instead of "$id". A property that is named "id" is not mistaken for it, because its value
+        // is not a string.
+        var id = schema.TextOf("$id") ?? schema.TextOf("id");
+        var isHiddenByReference = _hidesSiblings && schema["$ref"] != null;
+        if (id == null || isHiddenByReference)
+        {
+            return outerBaseUri;
+        }
+
+        var uri = Absolute(outerBaseUri, id);
+        var uriWithoutFragment = uri.Split('#')[0];
+        _resources.TryAdd(uri.TrimEnd('#'), schema);
+        _resources.TryAdd(uriWithoutFragment, schema);
+        return uriWithoutFragment;
+    }
+
+    private void CheckValue(string keyword, JsonData value, string path)
     {
         if (keyword == "type")
         {
             var names = value.Kind == JsonKind.Array ? value.Items : [value];
-            Check(names.Count > 0 && names.All(name => name.Kind == JsonKind.Text && Types.Contains(name.Text)), at, "names no type of JSON Schema");
+            var areAllTypeNames = names.All(name => name.Kind == JsonKind.Text && Types.Contains(name.Text));
+            Check(names.Count > 0 && areAllTypeNames, path, "names no type of JSON Schema");
         }
         else if (Counts.Contains(keyword))
         {
-            Check(NumberOf(value) >= 0, at, "is no count");
+            Check(NumberOf(value) >= 0, path, "is no count");
         }
         else if (keyword is "maximum" or "minimum")
         {
-            Check(value.Kind == JsonKind.Number, at, "is no number");
+            Check(value.Kind == JsonKind.Number, path, "is no number");
         }
         else if (keyword == "multipleOf")
         {
-            Check(NumberOf(value) > 0, at, "is no number above 0");
+            Check(NumberOf(value) > 0, path, "is no number above 0");
         }
         else if (Texts.Contains(keyword))
         {
-            Check(value.Kind == JsonKind.Text, at, "is no string");
+            Check(value.Kind == JsonKind.Text, path, "is no string");
         }
         else if (keyword == "enum")
         {
-            Check(value.Kind == JsonKind.Array, at, "is no array");
+            Check(value.Kind == JsonKind.Array, path, "is no array");
         }
         else if (keyword == "required")
         {
-            Check(
-                value.Kind == JsonKind.Boolean || (value.Kind == JsonKind.Array && value.Items.All(name => name.Kind == JsonKind.Text)),
-                at, "is no array of strings");
+            var isListOfNames = value.Kind == JsonKind.Array && value.Items.All(name => name.Kind == JsonKind.Text);
+            Check(value.Kind == JsonKind.Boolean || isListOfNames, path, "is no array of strings");
         }
     }
 
     public static double? NumberOf(JsonData? value) =>
         value is { Kind: JsonKind.Number } ? double.Parse(value.Text, CultureInfo.InvariantCulture) : null;
 
-    private void Check(bool holds, string place, string reason)
+    private void Check(bool isValid, string path, string reason)
     {
-        if (!holds && _isStrict)
+        if (!isValid && _isStrict)
         {
-            throw new InvalidSchemaException($"#{place} {reason}.");
+            throw new InvalidSchemaException($"#{path} {reason}.");
         }
     }
 
@@ -201,8 +231,13 @@ internal sealed class JsonSchemaDocument
     {
         var chain = new HashSet<JsonData>(ReferenceEqualityComparer.Instance);
         var target = schema;
-        while (target.TextOf("$ref") is { } reference && (target == schema || _hidesSiblings || target.Members.Count == 1))
+        while (target.TextOf("$ref") is { } reference)
         {
+            if (target != schema && !IsOnlyReference(target))
+            {
+                break;
+            }
+
             if (!chain.Add(target))
             {
                 throw new InvalidSchemaException($"The reference '{reference}' leads to itself.");
@@ -216,6 +251,9 @@ internal sealed class JsonSchemaDocument
             _targets[link] = target;
         }
     }
+
+    /// <summary>Whether a schema with <c>$ref</c> has no other keyword that counts.</summary>
+    private bool IsOnlyReference(JsonData schema) => _hidesSiblings || schema.Members.Count == 1;
 
     private static string? DynamicReferenceOf(JsonData schema) => schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
 
@@ -244,111 +282,155 @@ internal sealed class JsonSchemaDocument
         var uri = parts[0].Length == 0 ? baseUri : Absolute(baseUri, parts[0]);
         var resource = _resources.GetValueOrDefault(uri) ?? _resources.GetValueOrDefault(parts[0])
             ?? _resources.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
-        var fragment = parts.Length == 1 ? "" : Uri.UnescapeDataString(parts[1]);
-        var found = fragment switch
+        if (resource == null)
         {
-            _ when resource == null => null,
+            return null;
+        }
+
+        var fragment = parts.Length == 1 ? "" : Uri.UnescapeDataString(parts[1]);
+        var target = fragment switch
+        {
             "" => resource,
             ['/', ..] => Point(resource, fragment),
             _ => _resources.GetValueOrDefault($"{uri}#{fragment}"),
         };
-        if (found?.Kind == JsonKind.Object && !_bases.ContainsKey(found))
+        if (target?.Kind == JsonKind.Object && !_bases.ContainsKey(target))
         {
             // The target was not visited as a schema yet, for example because it is under a keyword of another specification.
-            Visit(found, resource != null ? _bases.GetValueOrDefault(resource, uri) : uri, fragment);
+            Visit(target, _bases.GetValueOrDefault(resource, uri), fragment);
         }
 
-        return found;
+        return target;
     }
 
     private static JsonData? Point(JsonData resource, string pointer)
     {
-        var found = resource;
-        foreach (var step in pointer[1..].Split('/')
-            .Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal)))
+        var current = resource;
+        foreach (var escaped in pointer[1..].Split('/'))
         {
-            // "$defs" and "definitions" are interchangeable in every draft.
-            found = found?.Kind == JsonKind.Array
-                ? found.Items.ElementAtOrDefault(int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var i) ? i : -1)
-                : found?[step]
-                    ?? (found == resource ? step switch { "$defs" => found["definitions"], "definitions" => found["$defs"], _ => null } : null);
+            var segment = escaped
+                .Replace("~1", "/", StringComparison.Ordinal)
+                .Replace("~0", "~", StringComparison.Ordinal);
+            current = FindChild(current, segment, isRoot: current == resource);
+            if (current == null)
+            {
+                return null;
+            }
         }
 
-        return found;
+        return current;
+    }
+
+    private static JsonData? FindChild(JsonData parent, string segment, bool isRoot)
+    {
+        if (parent.Kind == JsonKind.Array)
+        {
+            var isIndex = int.TryParse(segment, NumberStyles.None, CultureInfo.InvariantCulture, out var index);
+            return isIndex ? parent.Items.ElementAtOrDefault(index) : null;
+        }
+
+        if (parent[segment] is { } member)
+        {
+            return member;
+        }
+
+        // "$defs" and "definitions" are interchangeable in every draft.
+        return segment switch
+        {
+            "$defs" when isRoot => parent["definitions"],
+            "definitions" when isRoot => parent["$defs"],
+            _ => null,
+        };
     }
 
     private JsonSchemaNode Read(JsonData schema)
     {
         if (schema.Kind != JsonKind.Object)
         {
-            return new JsonSchemaNode(this, schema.IsFalse ? JsonSchemaKind.Nothing : JsonSchemaKind.Any, schema);
+            var kind = schema.IsFalse ? JsonSchemaKind.Nothing : JsonSchemaKind.Any;
+            return new JsonSchemaNode(this, kind, schema);
         }
 
-        var statements = new List<JsonSchemaNode>();
+        var constraints = new List<JsonSchemaNode>();
         if (schema.TextOf("$ref") != null)
         {
             var target = _targets[schema];
-            if (_hidesSiblings || schema.Members.Count == 1)
+            if (IsOnlyReference(schema))
             {
                 return NodeOf(target);
             }
 
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [NodeOf(target)]));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [NodeOf(target)]));
         }
 
-        foreach (var (keyword, kind) in new[] { ("allOf", JsonSchemaKind.AllOf), ("anyOf", JsonSchemaKind.AnyOf), ("oneOf", JsonSchemaKind.OneOf) })
+        AddKeywordConstraints(schema, constraints);
+        AddTypeConstraints(schema, constraints);
+        return constraints switch
+        {
+            [] => new JsonSchemaNode(this, JsonSchemaKind.Any, schema),
+            [var only] => only,
+            _ => new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => constraints),
+        };
+    }
+
+    private void AddKeywordConstraints(JsonData schema, List<JsonSchemaNode> constraints)
+    {
+        foreach (var (keyword, kind) in CombiningKeywords)
         {
             if (schema[keyword] is { Kind: JsonKind.Array } list)
             {
-                statements.Add(new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(NodeOf)]));
+                constraints.Add(new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(NodeOf)]));
             }
         }
 
         if (schema["enum"] is { Kind: JsonKind.Array })
         {
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.Enum, schema));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Enum, schema));
         }
 
         if (schema["const"] != null)
         {
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.Const, schema));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Const, schema));
         }
 
         if (schema["not"] is { } rejected)
         {
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [NodeOf(rejected)]));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [NodeOf(rejected)]));
         }
 
         if (schema["if"] != null)
         {
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.Conditional, schema));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Conditional, schema));
         }
+    }
 
+    private void AddTypeConstraints(JsonData schema, List<JsonSchemaNode> constraints)
+    {
         if (schema["type"] is { Kind: JsonKind.Array } types)
         {
-            statements.Add(new JsonSchemaNode(
+            constraints.Add(new JsonSchemaNode(
                 this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => OfType(type.Text, schema))]));
         }
         else if (schema.TextOf("type") is { } type)
         {
-            statements.Add(OfType(type, schema));
+            constraints.Add(OfType(type, schema));
         }
         else
         {
             // Without "type", each keyword implies the type that it applies to.
-            statements.AddRange(Hints.Where(hint => hint.Keywords.Any(schema.Members.ContainsKey))
-                .Select(hint => new JsonSchemaNode(this, hint.Kind, schema)));
+            var impliedTypes = Hints.Where(implied => implied.Keywords.Any(schema.Members.ContainsKey));
+            constraints.AddRange(impliedTypes.Select(implied => new JsonSchemaNode(this, implied.Kind, schema)));
         }
-
-        return statements switch
-        {
-            [] => new JsonSchemaNode(this, JsonSchemaKind.Any, schema),
-            [var only] => only,
-            _ => new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => statements),
-        };
     }
 
-    private JsonSchemaNode OfType(string type, JsonData schema) => type == "integer"
-        ? new JsonSchemaNode(this, JsonSchemaKind.Number, schema, isInteger: true)
-        : new JsonSchemaNode(this, Types.Contains(type) ? Enum.Parse<JsonSchemaKind>(type, ignoreCase: true) : JsonSchemaKind.Any, schema);
+    private JsonSchemaNode OfType(string type, JsonData schema)
+    {
+        if (type == "integer")
+        {
+            return new JsonSchemaNode(this, JsonSchemaKind.Number, schema, isInteger: true);
+        }
+
+        var kind = Types.Contains(type) ? Enum.Parse<JsonSchemaKind>(type, ignoreCase: true) : JsonSchemaKind.Any;
+        return new JsonSchemaNode(this, kind, schema);
+    }
 }

@@ -1,7 +1,7 @@
 namespace Milena.Schemas;
 
 /// <summary>Describes incompatibilities between two JSON Schemas.</summary>
-/// <remarks><see cref="Incompatibility"/> reads the path, and the side that is named after it.</remarks>
+/// <remarks><see cref="Incompatibility"/> parses these texts: it takes the path, and the first "new" or "old" after it.</remarks>
 internal static class JsonSchemaProblems
 {
     public static string Describe(string type, string path, ReadingCheck check)

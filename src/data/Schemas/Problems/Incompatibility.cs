@@ -3,29 +3,43 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas;
 
 /// <summary>One problem of those that registries and <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/> report.</summary>
-/// <remarks>A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Between problems stand notes about what was compared.</remarks>
+/// <remarks>A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Other messages are notes about what was compared.</remarks>
 /// <param name="Type">Confluent's name for the problem, such as <c>TYPE_MISMATCH</c>; empty if the message has none.</param>
 /// <param name="Path">The place in a schema: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null if the message names none.</param>
 /// <param name="IsInNew">Whether the message says that the path is one of the new schema.</param>
 internal sealed partial record Incompatibility(string Type, string Reason, string? Path, bool IsInNew)
 {
-    public static IReadOnlyList<Incompatibility> Read(IEnumerable<string> messages) =>
-        [.. messages.Where(message => !Note().IsMatch(message)).Select(message => Read(message.ReplaceLineEndings(" ")))];
-
-    private static Incompatibility Read(string message)
+    public static IReadOnlyList<Incompatibility> Read(IEnumerable<string> messages)
     {
-        var reason = message;
-        if (Problem().Match(message) is { Success: true } match)
+        var problems = messages.Where(message => !Note().IsMatch(message));
+        return [.. problems.Select(message => ParseMessage(message.ReplaceLineEndings(" ")))];
+    }
+
+    private static Incompatibility ParseMessage(string message)
+    {
+        var type = ErrorType().Match(message).Groups["type"].Value;
+        var reason = ExtractReason(message);
+        var location = Place().Match(reason);
+        var path = location.Success ? location.Groups["path"].Value : null;
+        return new Incompatibility(type, reason, path, IsInNew: location.Groups["side"].Value != "old");
+    }
+
+    private static string ExtractReason(string message)
+    {
+        var match = Problem().Match(message);
+        if (!match.Success)
         {
-            var text = match.Groups["text"].Value;
-            var more = match.Groups["info"].Value;
-            reason = more.Length == 0 || text.Contains(more, StringComparison.Ordinal) ? text : $"{text} ({more})";
+            return message;
         }
 
-        var place = Place().Match(reason);
-        return new Incompatibility(
-            ErrorType().Match(message).Groups["type"].Value, reason,
-            place.Success ? place.Groups["path"].Value : null, place.Groups["side"].Value != "old");
+        var description = match.Groups["text"].Value;
+        var additionalInfo = match.Groups["info"].Value;
+        if (additionalInfo.Length == 0 || description.Contains(additionalInfo, StringComparison.Ordinal))
+        {
+            return description;
+        }
+
+        return $"{description} ({additionalInfo})";
     }
 
     [GeneratedRegex(@"^\{(?:oldSchemaVersion|oldSchema|validateFields|compatibility): ")]

@@ -7,13 +7,13 @@ namespace Milena.Schemas;
 /// <summary>Finds places in the text of a JSON document.</summary>
 internal static class JsonLocator
 {
-    /// <param name="steps">Names of members, and numbers of items.</param>
-    /// <returns>The line of the deepest step that is there, counted from 0; null for none, or where the text is no JSON.</returns>
+    /// <param name="steps">The path: names of members, and indexes of items.</param>
+    /// <returns>The zero-based line of the deepest step that exists; null if none does, or if the text is not JSON.</returns>
     public static int? FindLine(string text, IReadOnlyList<string> steps)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
         var reader = new Utf8JsonReader(bytes);
-        long? found = null;
+        long? deepestPosition = null;
         try
         {
             reader.Read();
@@ -24,7 +24,7 @@ internal static class JsonLocator
                     break;
                 }
 
-                found = position;
+                deepestPosition = position;
             }
         }
         catch (JsonException)
@@ -32,46 +32,64 @@ internal static class JsonLocator
             // Keep the position that was found before the syntax error.
         }
 
-        return found is { } place ? bytes.AsSpan(0, (int)place).Count((byte)'\n') : null;
+        if (deepestPosition is null)
+        {
+            return null;
+        }
+
+        return bytes.AsSpan(0, (int)deepestPosition.Value).Count((byte)'\n');
     }
 
     /// <summary>Moves the reader from the start of an object or array to the start of one of its members or items.</summary>
-    /// <param name="position">Where the part begins, with its name.</param>
+    /// <param name="position">Where the item, or the name of the member, begins.</param>
     private static bool Enter(ref Utf8JsonReader reader, string step, out long position)
     {
         position = 0;
-        if (reader.TokenType == JsonTokenType.StartArray)
+        return reader.TokenType switch
         {
-            if (!int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index))
-            {
-                return false;
-            }
+            JsonTokenType.StartArray => TryMoveToItem(ref reader, step, out position),
+            JsonTokenType.StartObject => TryMoveToMember(ref reader, step, out position),
+            _ => false,
+        };
+    }
 
-            while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
-            {
-                if (index-- == 0)
-                {
-                    position = reader.TokenStartIndex;
-                    return true;
-                }
-
-                reader.Skip();
-            }
+    private static bool TryMoveToItem(ref Utf8JsonReader reader, string indexText, out long position)
+    {
+        position = 0;
+        if (!int.TryParse(indexText, NumberStyles.None, CultureInfo.InvariantCulture, out var itemsToSkip))
+        {
+            return false;
         }
-        else if (reader.TokenType == JsonTokenType.StartObject)
-        {
-            while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-            {
-                var isIt = reader.ValueTextEquals(step);
-                position = reader.TokenStartIndex;
-                reader.Read();
-                if (isIt)
-                {
-                    return true;
-                }
 
-                reader.Skip();
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+        {
+            if (itemsToSkip == 0)
+            {
+                position = reader.TokenStartIndex;
+                return true;
             }
+
+            reader.Skip();
+            itemsToSkip--;
+        }
+
+        return false;
+    }
+
+    private static bool TryMoveToMember(ref Utf8JsonReader reader, string name, out long position)
+    {
+        position = 0;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var hasName = reader.ValueTextEquals(name);
+            position = reader.TokenStartIndex;
+            reader.Read();
+            if (hasName)
+            {
+                return true;
+            }
+
+            reader.Skip();
         }
 
         return false;

@@ -6,32 +6,32 @@ namespace Milena.Schemas;
 internal static class ProtoLocator
 {
     /// <param name="steps">Names of messages and oneofs, and numbers of fields.</param>
-    /// <returns>The line of the deepest step that is there, counted from 0; null for none.</returns>
+    /// <returns>The zero-based line of the deepest step that exists; null if none does.</returns>
     public static int? FindLine(string text, IReadOnlyList<string> steps)
     {
         var lines = text.Split('\n');
         var from = 0;
         var to = lines.Length;
-        int? found = null;
+        int? deepestLine = null;
         foreach (var step in steps)
         {
-            var isNumber = step.All(char.IsAsciiDigit);
-            var pattern = isNumber ? $@"=\s*{step}\s*[;\[]" : $@"\b(message|oneof|enum)\s+{Regex.Escape(step)}\b";
-            if (FindIn(lines, pattern, from, to, isNumber) is not { } line)
+            var isFieldNumber = step.All(char.IsAsciiDigit);
+            var pattern = isFieldNumber ? $@"=\s*{step}\s*[;\[]" : $@"\b(message|oneof|enum)\s+{Regex.Escape(step)}\b";
+            if (FindIn(lines, pattern, from, to, isFieldNumber) is not { } line)
             {
                 break;
             }
 
-            found = line;
+            deepestLine = line;
             from = line + 1;
             to = EndOfBlock(lines, line);
         }
 
-        return found;
+        return deepestLine;
     }
 
     /// <summary>Finds the first matching line. A search for a field number skips nested messages, which have their own numbers.</summary>
-    private static int? FindIn(string[] lines, string pattern, int from, int to, bool isNumber)
+    private static int? FindIn(string[] lines, string pattern, int from, int to, bool isFieldNumber)
     {
         for (var line = from; line < to; line++)
         {
@@ -40,7 +40,7 @@ internal static class ProtoLocator
                 return line;
             }
 
-            if (isNumber && Regex.IsMatch(lines[line], @"^\s*(message|enum)\b.*\{"))
+            if (isFieldNumber && Regex.IsMatch(lines[line], @"^\s*(message|enum)\b.*\{"))
             {
                 line = Math.Max(line, EndOfBlock(lines, line) - 1);
             }
@@ -50,10 +50,10 @@ internal static class ProtoLocator
     }
 
     /// <returns>The line after the end of the block that begins in the given line.</returns>
-    private static int EndOfBlock(string[] lines, int first)
+    private static int EndOfBlock(string[] lines, int firstLine)
     {
         var depth = 0;
-        for (var line = first; line < lines.Length; line++)
+        for (var line = firstLine; line < lines.Length; line++)
         {
             depth += lines[line].Count(character => character == '{') - lines[line].Count(character => character == '}');
             if (depth <= 0)

@@ -4,14 +4,22 @@ namespace Milena.Schemas;
 internal static class SchemaLocator
 {
     /// <param name="path">See <see cref="Incompatibility.Path"/>.</param>
-    /// <returns>The line that the path leads to, or the nearest above it, counted from 0; null if not even the first step is there.</returns>
+    /// <returns>The zero-based line of the path, or of its deepest step that exists; null if the first step is missing.</returns>
     public static int? FindLine(bool isProtobuf, string text, string path)
     {
         var steps = StepsOf(path);
-        // Point to the name of an Avro field, because the field's first line holds only a brace.
-        return steps is [.., "fields", _] ? JsonLocator.FindLine(text, [.. steps, "name"])
-            : steps.Length == 0 ? 0
-            : isProtobuf ? ProtoLocator.FindLine(text, steps) : JsonLocator.FindLine(text, steps);
+        if (steps.Length == 0)
+        {
+            return 0;
+        }
+
+        if (steps is [.., "fields", _])
+        {
+            // Point to the name of an Avro field, because the field's first line holds only a brace.
+            return JsonLocator.FindLine(text, [.. steps, "name"]);
+        }
+
+        return isProtobuf ? ProtoLocator.FindLine(text, steps) : JsonLocator.FindLine(text, steps);
     }
 
     public static string[] StepsOf(string path) => path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);

@@ -11,19 +11,27 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         }
 
         CheckMessage(file.Content, file.Package);
-        foreach (var (service, rpc) in file.Services.SelectMany(service => service.Rpcs.Select(rpc => (service, rpc))))
+        foreach (var service in file.Services)
         {
-            CheckType(rpc.Request, file.Package, $"{service.Name}.{rpc.Name}");
-            CheckType(rpc.Response, file.Package, $"{service.Name}.{rpc.Name}");
+            foreach (var rpc in service.Rpcs)
+            {
+                CheckType(rpc.Request, file.Package, $"{service.Name}.{rpc.Name}");
+                CheckType(rpc.Response, file.Package, $"{service.Name}.{rpc.Name}");
+            }
         }
     }
 
     private void CheckMessage(ProtoMessage message, string? scope)
     {
-        CheckUnique(message.Messages.Select(nested => nested.Name).Concat(message.Enums.Select(nested => nested.Name))
+        var names = message.Messages.Select(nested => nested.Name)
+            .Concat(message.Enums.Select(nested => nested.Name))
             .Concat(message.AllFields.Select(field => field.Name))
-            .Concat(message.OneOfs.Select(oneOf => oneOf.Name)), name => $"The name '{name}' stands twice in {Where(scope)}.");
-        CheckUnique(message.AllFields.Select(field => field.Number), number => $"Two fields of {Where(scope)} have the number {number}.");
+            .Concat(message.OneOfs.Select(oneOf => oneOf.Name));
+        CheckUnique(names, name => $"The name '{name}' stands twice in {Where(scope)}.");
+
+        var numbers = message.AllFields.Select(field => field.Number);
+        CheckUnique(numbers, number => $"Two fields of {Where(scope)} have the number {number}.");
+
         foreach (var field in message.AllFields)
         {
             CheckField(field, scope);
@@ -38,16 +46,26 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
 
         foreach (var type in message.Enums)
         {
-            if (type.Constants.Count == 0 || (file.Syntax == "proto3" && type.Constants[0].Number != 0))
-            {
-                throw new InvalidSchemaException(
-                    $"The enum '{ProtoTypes.Within(scope, type.Name)}' does not begin with a constant{(type.Constants.Count == 0 ? "" : " of 0")}.");
-            }
+            CheckFirstConstant(type, scope);
         }
 
-        foreach (var nested in message.Messages.Concat(message.AllFields.Select(field => field.Group).OfType<ProtoMessage>()))
+        foreach (var nested in message.MessagesAndGroups)
         {
             CheckMessage(nested, ProtoTypes.Within(scope, nested.Name));
+        }
+    }
+
+    private void CheckFirstConstant(ProtoEnum type, string? scope)
+    {
+        var name = ProtoTypes.Within(scope, type.Name);
+        if (type.Constants.Count == 0)
+        {
+            throw new InvalidSchemaException($"The enum '{name}' does not begin with a constant.");
+        }
+
+        if (file.Syntax == "proto3" && type.Constants[0].Number != 0)
+        {
+            throw new InvalidSchemaException($"The enum '{name}' does not begin with a constant of 0.");
         }
     }
 
@@ -57,26 +75,43 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         var numbers = message.AllFields.Select(field => field.Number).Order().ToList();
         foreach (var range in message.Reserved.SelectMany(ranges => ranges))
         {
-            var next = numbers.BinarySearch(range.From);
-            next = next < 0 ? ~next : next;
-            if (range.Name != null ? names.Contains(range.Name) : next < numbers.Count && numbers[next] <= range.To)
+            if (range.Name != null && names.Contains(range.Name))
             {
                 throw new InvalidSchemaException(
-                    $"A field of {Where(scope)} uses "
-                    + $"{(range.Name != null ? $"the name '{range.Name}'" : $"the number {numbers[next]}")}, which is reserved.");
+                    $"A field of {Where(scope)} uses the name '{range.Name}', which is reserved.");
+            }
+
+            if (range.Name == null && FindFirstInRange(numbers, range) is { } number)
+            {
+                throw new InvalidSchemaException(
+                    $"A field of {Where(scope)} uses the number {number}, which is reserved.");
             }
         }
     }
 
-    private void CheckField(ProtoField field, string? scope)
+    private static int? FindFirstInRange(List<int> sortedNumbers, ProtoRange range)
     {
-        if (file.Syntax == "proto3" && (field.Label == "required" || field.Group != null))
+        var index = sortedNumbers.BinarySearch(range.From);
+        if (index < 0)
         {
-            throw new InvalidSchemaException(
-                $"The field '{field.Name}' of {Where(scope)} is {(field.Group == null ? "required" : "a group")}, which proto3 does not have.");
+            index = ~index;
         }
 
-        if (field.KeyType != null && (!ProtoTypes.Scalars.Contains(field.KeyType) || field.KeyType is "float" or "double" or "bytes"))
+        var isInRange = index < sortedNumbers.Count && sortedNumbers[index] <= range.To;
+        return isInRange ? sortedNumbers[index] : null;
+    }
+
+    private void CheckField(ProtoField field, string? scope)
+    {
+        var usesProto2Feature = field.Label == "required" || field.Group != null;
+        if (file.Syntax == "proto3" && usesProto2Feature)
+        {
+            var feature = field.Group == null ? "required" : "a group";
+            throw new InvalidSchemaException(
+                $"The field '{field.Name}' of {Where(scope)} is {feature}, which proto3 does not have.");
+        }
+
+        if (field.KeyType != null && !IsValidMapKeyType(field.KeyType))
         {
             throw new InvalidSchemaException($"The map '{field.Name}' of {Where(scope)} has keys of the type '{field.KeyType}'.");
         }
@@ -86,6 +121,9 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
             CheckType(field.Type, scope, $"{scope}.{field.Name}".TrimStart('.'));
         }
     }
+
+    private static bool IsValidMapKeyType(string type) =>
+        ProtoTypes.Scalars.Contains(type) && type is not ("float" or "double" or "bytes");
 
     private void CheckType(string type, string? scope, string place)
     {

@@ -24,146 +24,272 @@ internal sealed class ProtoComparison(
 
     protected override bool Compare(ProtoMessage reader, ProtoMessage writer)
     {
-        var reads = reader != readerFile.Content || readerFile.Package == writerFile.Package
-            || Fail(
+        var isReadable = true;
+        var isFileLevel = reader == readerFile.Content;
+        if (isFileLevel && readerFile.Package != writerFile.Package)
+        {
+            isReadable = ReportChange(
                 "PACKAGE_CHANGED",
                 path => $"The {check.Reader} schema names another package than the {check.Writer} one (at '{path}')");
-        return reads & ReadsFields(reader, writer) & ReadsOneOfs(reader, writer) & ReadsMessages(reader, writer);
+        }
+
+        // Every check runs, so that all problems are reported.
+        isReadable &= ReadsFields(reader, writer);
+        isReadable &= ReadsOneOfs(reader, writer);
+        isReadable &= ReadsMessages(reader, writer);
+        return isReadable;
     }
 
     private bool ReadsMessages(ProtoMessage reader, ProtoMessage writer)
     {
-        var messages = reader.Messages.DistinctBy(message => message.Name).ToDictionary(message => message.Name);
-        return All(writer.Messages, (old, _) => Within(old.Name, () =>
+        var readerMessages = reader.Messages.DistinctBy(message => message.Name).ToDictionary(message => message.Name);
+        var isReadable = true;
+        foreach (var writerMessage in writer.Messages)
         {
-            if (!messages.TryGetValue(old.Name, out var message))
+            isReadable &= Within(writerMessage.Name, () => CheckNestedMessage(writerMessage));
+        }
+
+        return isReadable;
+
+        bool CheckNestedMessage(ProtoMessage writerMessage)
+        {
+            if (!readerMessages.TryGetValue(writerMessage.Name, out var readerMessage))
             {
-                return Fail(
+                return ReportChange(
                     "MESSAGE_REMOVED",
                     path => $"The message at path '{path}' of the {check.Writer} schema is absent from the {check.Reader} one");
             }
 
-            _scopes[message] = ProtoTypes.Within(_scopes[reader], message.Name);
-            _scopes[old] = ProtoTypes.Within(_scopes[writer], old.Name);
-            return Reads(message, old);
-        }));
+            _scopes[readerMessage] = ProtoTypes.Within(_scopes[reader], readerMessage.Name);
+            _scopes[writerMessage] = ProtoTypes.Within(_scopes[writer], writerMessage.Name);
+            return Reads(readerMessage, writerMessage);
+        }
     }
 
     /// <summary>Fields that could be set together in the writer's schema must not exclude each other in the reader's.</summary>
     private bool ReadsOneOfs(ProtoMessage reader, ProtoMessage writer)
     {
-        var previous = writer.Fields.Select(field => field.Number).ToHashSet();
-        var oldOneOfs = writer.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field.Number, oneOf)))
-            .DistinctBy(member => member.Number).ToDictionary();
-        return All(reader.OneOfs, (oneOf, _) => Within(oneOf.Name, () =>
+        var standaloneNumbers = writer.Fields.Select(field => field.Number).ToHashSet();
+        var writerOneOfByNumber = writer.OneOfs
+            .SelectMany(oneOf => oneOf.Fields.Select(field => (field.Number, oneOf)))
+            .DistinctBy(member => member.Number)
+            .ToDictionary();
+        var isReadable = true;
+        foreach (var oneOf in reader.OneOfs)
         {
-            var moved = oneOf.Fields.Count(field => previous.Contains(field.Number));
-            var origins = moved + oneOf.Fields.Select(field => oldOneOfs.GetValueOrDefault(field.Number)).OfType<ProtoOneOf>().Distinct().Count();
-            return origins <= 1 || (moved > 1
-                ? Fail("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path =>
-                    $"The oneof at path '{path}' of the {check.Reader} schema gathers fields that the {check.Writer} one may set together, so all "
-                        + "but one would be lost")
-                : Fail("FIELD_MOVED_TO_EXISTING_ONEOF", path =>
-                    $"The oneof at path '{path}' of the {check.Reader} schema takes in a field that the {check.Writer} one may set beside it, so one "
-                        + "value would be lost"));
-        }));
+            var movedFields = oneOf.Fields.Count(field => standaloneNumbers.Contains(field.Number));
+            var sourceOneOfs = oneOf.Fields
+                .Select(field => writerOneOfByNumber.GetValueOrDefault(field.Number))
+                .OfType<ProtoOneOf>()
+                .Distinct()
+                .Count();
+            if (movedFields + sourceOneOfs > 1)
+            {
+                isReadable = Within(oneOf.Name, () => ReportMoveToOneOf(movedFields));
+            }
+        }
+
+        return isReadable;
+    }
+
+    private bool ReportMoveToOneOf(int movedFields)
+    {
+        if (movedFields > 1)
+        {
+            return ReportChange(
+                "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
+                path => $"The oneof at path '{path}' of the {check.Reader} schema gathers fields "
+                    + $"that the {check.Writer} one may set together, so all but one would be lost");
+        }
+
+        return ReportChange(
+            "FIELD_MOVED_TO_EXISTING_ONEOF",
+            path => $"The oneof at path '{path}' of the {check.Reader} schema takes in a field "
+                + $"that the {check.Writer} one may set beside it, so one value would be lost");
     }
 
     private bool ReadsFields(ProtoMessage reader, ProtoMessage writer)
     {
-        var current = ByNumber(reader);
-        var previous = ByNumber(writer);
-        // Removing a oneof with all its fields is as compatible as removing a field.
+        var readerFields = IndexFieldsByNumber(reader);
+        var writerFields = IndexFieldsByNumber(writer);
+        var keptOneOfs = FindKeptOneOfs(reader, writer);
+        var isReadable = true;
+        foreach (var number in writerFields.Keys.Union(readerFields.Keys).Order())
+        {
+            var (readerField, readerOneOf) = readerFields.GetValueOrDefault(number);
+            var (writerField, writerOneOf) = writerFields.GetValueOrDefault(number);
+            var oneOf = readerField == null ? writerOneOf : readerOneOf;
+            var path = GetFieldPath(oneOf, number);
+            if (readerField == null)
+            {
+                isReadable &= Within(path, () => CheckRemovedField(writerField, writerOneOf, keptOneOfs));
+            }
+            else if (writerField == null)
+            {
+                isReadable &= Within(path, () => CheckAddedField(readerField));
+            }
+            else
+            {
+                var scopedReader = new ScopedField(readerField, _scopes[reader]);
+                var scopedWriter = new ScopedField(writerField, _scopes[writer]);
+                isReadable &= Within(path, () => ReadsField(scopedReader, scopedWriter));
+            }
+        }
+
+        return isReadable;
+    }
+
+    private static Dictionary<int, (ProtoField Field, ProtoOneOf? OneOf)> IndexFieldsByNumber(ProtoMessage message)
+    {
+        var fields = new Dictionary<int, (ProtoField Field, ProtoOneOf? OneOf)>();
+        foreach (var field in message.Fields)
+        {
+            fields.TryAdd(field.Number, (field, null));
+        }
+
+        foreach (var oneOf in message.OneOfs)
+        {
+            foreach (var field in oneOf.Fields)
+            {
+                fields.TryAdd(field.Number, (field, oneOf));
+            }
+        }
+
+        return fields;
+    }
+
+    /// <summary>The writer's oneofs of which the reader has the name or at least one field.</summary>
+    private static HashSet<ProtoOneOf> FindKeptOneOfs(ProtoMessage reader, ProtoMessage writer)
+    {
         var names = reader.OneOfs.Select(oneOf => oneOf.Name).ToHashSet();
-        var partlyRemoved = writer.OneOfs
-            .Where(oneOf => names.Contains(oneOf.Name) || oneOf.Fields.Any(field => current.ContainsKey(field.Number))).ToHashSet();
-        return All(previous.Keys.Union(current.Keys).Order().ToList(), (number, _) =>
-        {
-            var (field, oneOf) = current.GetValueOrDefault(number);
-            var (old, oldOneOf) = previous.GetValueOrDefault(number);
-            return WithinField(oneOf ?? (field == null ? oldOneOf : null), number, () =>
-                field == null ? (oldOneOf != null
-                    ? !partlyRemoved.Contains(oldOneOf)
-                        || Fail(
-                            "ONEOF_FIELD_REMOVED",
-                            path =>
-                                $"The field at path '{path}' of the {check.Writer} schema is absent from its oneof in the {check.Reader} one")
-                    : old!.Label != "required"
-                        || Fail(
-                            "REQUIRED_FIELD_REMOVED",
-                            path =>
-                                $"The field at path '{path}' is required by the {check.Writer} schema and absent from the {check.Reader} one"))
-                : old == null ? field.Label != "required"
-                    || Fail(
-                        "REQUIRED_FIELD_ADDED",
-                        path =>
-                            $"The field at path '{path}' is required by the {check.Reader} schema, and data of the {check.Writer} one lacks it")
-                : ReadsField(new Use(field, _scopes[reader]), new Use(old, _scopes[writer])));
-        });
-
-        static Dictionary<int, (ProtoField Field, ProtoOneOf? OneOf)> ByNumber(ProtoMessage message) =>
-            message.Fields.Select(field => (field, (ProtoOneOf?)null))
-                .Concat(message.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field, (ProtoOneOf?)oneOf))))
-                .DistinctBy(member => member.field.Number).ToDictionary(member => member.field.Number);
+        var numbers = reader.AllFields.Select(field => field.Number).ToHashSet();
+        return writer.OneOfs
+            .Where(oneOf => names.Contains(oneOf.Name) || oneOf.Fields.Any(field => numbers.Contains(field.Number)))
+            .ToHashSet();
     }
 
-    private bool WithinField(ProtoOneOf? oneOf, int number, Func<bool> compare)
+    private static string GetFieldPath(ProtoOneOf? oneOf, int number)
     {
-        var step = number.ToString(CultureInfo.InvariantCulture);
-        return oneOf == null ? Within(step, compare) : Within(oneOf.Name, () => Within(step, compare));
+        var numberText = number.ToString(CultureInfo.InvariantCulture);
+        return oneOf == null ? numberText : $"{oneOf.Name}/{numberText}";
     }
 
-    private bool ReadsField(Use reader, Use writer)
+    private bool CheckRemovedField(ProtoField field, ProtoOneOf? oneOf, HashSet<ProtoOneOf> keptOneOfs)
     {
-        if ((reader.Field.KeyType == null) != (writer.Field.KeyType == null))
+        // Removing a oneof with all its fields is as compatible as removing a field.
+        if (oneOf != null && keptOneOfs.Contains(oneOf))
         {
-            return KindChanged();
+            return ReportChange(
+                "ONEOF_FIELD_REMOVED",
+                path => $"The field at path '{path}' of the {check.Writer} schema "
+                    + $"is absent from its oneof in the {check.Reader} one");
         }
 
-        return reader.Field.KeyType == null
-            ? ReadsType(reader, writer, reader.Field.Label, writer.Field.Label)
-            : ReadsType(
-                reader with { Field = reader.Field with { Type = reader.Field.KeyType } },
-                writer with { Field = writer.Field with { Type = writer.Field.KeyType! } },
-                null, null)
-                & ReadsType(reader, writer, null, null);
+        if (oneOf == null && field.Label == "required")
+        {
+            return ReportChange(
+                "REQUIRED_FIELD_REMOVED",
+                path => $"The field at path '{path}' is required by the {check.Writer} schema "
+                    + $"and absent from the {check.Reader} one");
+        }
+
+        return true;
     }
 
-    private bool ReadsType(Use reader, Use writer, string? label, string? oldLabel)
+    private bool CheckAddedField(ProtoField field)
     {
-        var type = readerTypes.Find(reader.Field.Type, reader.Scope);
-        var old = writerTypes.Find(writer.Field.Type, writer.Scope);
-        var kind = WireKindOf(reader.Field.Type, type);
-        var oldKind = WireKindOf(writer.Field.Type, old);
-        if ((kind == null) != (oldKind == null))
-        {
-            return KindChanged();
-        }
-
-        if (kind != null)
-        {
-            return kind != oldKind
-                ? Fail("FIELD_SCALAR_KIND_CHANGED", path =>
-                    $"The scalar at path '{path}' is encoded in one way by the {check.Reader} schema and in another by the {check.Writer} one")
-                : label == null || oldLabel == null || label == oldLabel || kind == "text"
-                    || Fail("FIELD_NUMERIC_LABEL_CHANGED", path =>
-                        $"The number at path '{path}' is repeated in only one of the {check.Reader} and {check.Writer} schemas");
-        }
-
-        if ((type?.LocalName ?? reader.Field.Type) != (old?.LocalName ?? writer.Field.Type))
-        {
-            return TypeChanged();
-        }
-
-        // Messages that the two files declare themselves are compared at their declarations, not here.
-        if (type?.Message == null || old?.Message == null || (readerTypes.IsOwn(type) && writerTypes.IsOwn(old)))
+        if (field.Label != "required")
         {
             return true;
         }
 
-        _scopes[type.Message] = type.FullName;
-        _scopes[old.Message] = old.FullName;
-        return Reads(type.Message, old.Message) || TypeChanged();
+        return ReportChange(
+            "REQUIRED_FIELD_ADDED",
+            path => $"The field at path '{path}' is required by the {check.Reader} schema, "
+                + $"and data of the {check.Writer} one lacks it");
+    }
+
+    private bool ReadsField(ScopedField reader, ScopedField writer)
+    {
+        if (reader.IsMap != writer.IsMap)
+        {
+            return KindChanged();
+        }
+
+        if (!reader.IsMap)
+        {
+            var haveLabels = reader.Field.Label != null && writer.Field.Label != null;
+            return ReadsType(reader, writer, hasLabelChanged: haveLabels && reader.Field.Label != writer.Field.Label);
+        }
+
+        var areKeysReadable = ReadsType(reader.ToMapKey(), writer.ToMapKey(), hasLabelChanged: false);
+        var areValuesReadable = ReadsType(reader, writer, hasLabelChanged: false);
+        return areKeysReadable && areValuesReadable;
+    }
+
+    private bool ReadsType(ScopedField reader, ScopedField writer, bool hasLabelChanged)
+    {
+        var readerType = readerTypes.Find(reader.Field.Type, reader.Scope);
+        var writerType = writerTypes.Find(writer.Field.Type, writer.Scope);
+        var readerEncoding = WireKindOf(reader.Field.Type, readerType);
+        var writerEncoding = WireKindOf(writer.Field.Type, writerType);
+        if (readerEncoding != null && writerEncoding != null)
+        {
+            return CheckScalars(readerEncoding, writerEncoding, hasLabelChanged);
+        }
+
+        if (readerEncoding != null || writerEncoding != null)
+        {
+            return KindChanged();
+        }
+
+        var readerName = readerType?.LocalName ?? reader.Field.Type;
+        var writerName = writerType?.LocalName ?? writer.Field.Type;
+        if (readerName != writerName)
+        {
+            return TypeChanged();
+        }
+
+        if (readerType?.Message == null || writerType?.Message == null)
+        {
+            return true;
+        }
+
+        // Messages that the two files declare themselves are compared at their declarations, not here.
+        if (readerTypes.IsOwn(readerType) && writerTypes.IsOwn(writerType))
+        {
+            return true;
+        }
+
+        _scopes[readerType.Message] = readerType.FullName;
+        _scopes[writerType.Message] = writerType.FullName;
+        if (!Reads(readerType.Message, writerType.Message))
+        {
+            return TypeChanged();
+        }
+
+        return true;
+    }
+
+    private bool CheckScalars(string readerEncoding, string writerEncoding, bool hasLabelChanged)
+    {
+        if (readerEncoding != writerEncoding)
+        {
+            return ReportChange(
+                "FIELD_SCALAR_KIND_CHANGED",
+                path => $"The scalar at path '{path}' is encoded in one way by the {check.Reader} schema "
+                    + $"and in another by the {check.Writer} one");
+        }
+
+        if (hasLabelChanged && readerEncoding != "text")
+        {
+            return ReportChange(
+                "FIELD_NUMERIC_LABEL_CHANGED",
+                path => $"The number at path '{path}' is repeated in only one "
+                    + $"of the {check.Reader} and {check.Writer} schemas");
+        }
+
+        return true;
     }
 
     /// <summary>Groups the scalar types that have the same encoding; null for messages.</summary>
@@ -179,17 +305,24 @@ internal sealed class ProtoComparison(
         _ => null,
     };
 
-    private bool KindChanged() => Fail(
+    private bool KindChanged() => ReportChange(
         "FIELD_KIND_CHANGED",
         path => $"At path '{path}', the {check.Reader} schema has another kind of field than the {check.Writer} one");
 
     private bool TypeChanged() =>
-        Fail(
+        ReportChange(
             "FIELD_NAMED_TYPE_CHANGED",
             path => $"The field at path '{path}' holds another message in the {check.Reader} schema than in the {check.Writer} one");
 
-    private bool Fail(string type, Func<string, string> describe) => Fail(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
+    /// <returns>Always false.</returns>
+    private bool ReportChange(string type, Func<string, string> describe) =>
+        Fail(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
 
     /// <summary>A field and the full name of its message, which is the scope in which the field's type is looked up.</summary>
-    private sealed record Use(ProtoField Field, string Scope);
+    private sealed record ScopedField(ProtoField Field, string Scope)
+    {
+        public bool IsMap => Field.KeyType != null;
+
+        public ScopedField ToMapKey() => this with { Field = Field with { Type = Field.KeyType! } };
+    }
 }

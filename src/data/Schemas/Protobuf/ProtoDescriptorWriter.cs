@@ -14,33 +14,46 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
 
     private FileDescriptorProto Write()
     {
-        var written = new FileDescriptorProto { Name = "default" };
+        var descriptor = new FileDescriptorProto { Name = "default" };
         if (file.Package != null)
         {
-            written.Package = file.Package;
+            descriptor.Package = file.Package;
         }
 
         if (file.Syntax is not (null or "proto2"))
         {
-            written.Syntax = file.IsEdition ? "editions" : file.Syntax;
+            descriptor.Syntax = file.IsEdition ? "editions" : file.Syntax;
         }
 
         if (file.IsEdition)
         {
-            written.Edition = Enum.TryParse<Edition>($"_{file.Syntax}", out var edition) ? edition : Edition.Unknown;
+            descriptor.Edition = Enum.TryParse<Edition>($"_{file.Syntax}", out var edition) ? edition : Edition.Unknown;
         }
 
-        written.Dependency.AddRange(file.Imports.Select(import => import.File));
-        written.PublicDependency.AddRange(Enumerable.Range(0, file.Imports.Count).Where(i => file.Imports[i].Kind == "public"));
-        written.WeakDependency.AddRange(Enumerable.Range(0, file.Imports.Count).Where(i => file.Imports[i].Kind == "weak"));
-        written.Options = Options(new FileOptions(), file.Content.Options);
-        written.MessageType.AddRange(file.Content.Messages.Select(message => Write(message, file.Package)));
-        written.EnumType.AddRange(file.Content.Enums.Select(Write));
-        written.Extension.AddRange(ExtensionsOf(file.Content, file.Package));
-        foreach (var service in file.Services)
+        descriptor.Dependency.AddRange(file.Imports.Select(import => import.File));
+        descriptor.PublicDependency.AddRange(GetImportIndexes("public"));
+        descriptor.WeakDependency.AddRange(GetImportIndexes("weak"));
+        descriptor.Options = Options(new FileOptions(), file.Content.Options);
+        descriptor.MessageType.AddRange(file.Content.Messages.Select(message => Write(message, file.Package)));
+        descriptor.EnumType.AddRange(file.Content.Enums.Select(Write));
+        descriptor.Extension.AddRange(ExtensionsOf(file.Content, file.Package));
+        descriptor.Service.AddRange(file.Services.Select(BuildServiceDescriptor));
+        return descriptor;
+    }
+
+    private IEnumerable<int> GetImportIndexes(string kind) =>
+        Enumerable.Range(0, file.Imports.Count).Where(i => file.Imports[i].Kind == kind);
+
+    private ServiceDescriptorProto BuildServiceDescriptor(ProtoService service)
+    {
+        var descriptor = new ServiceDescriptorProto
         {
-            var target = new ServiceDescriptorProto { Name = service.Name, Options = Options(new ServiceOptions(), service.Options) };
-            target.Method.AddRange(service.Rpcs.Select(rpc => new MethodDescriptorProto
+            Name = service.Name,
+            Options = Options(new ServiceOptions(), service.Options),
+        };
+        foreach (var rpc in service.Rpcs)
+        {
+            descriptor.Method.Add(new MethodDescriptorProto
             {
                 Name = rpc.Name,
                 InputType = FullName(rpc.Request, file.Package),
@@ -48,133 +61,187 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
                 ClientStreaming = rpc.RequestStreams,
                 ServerStreaming = rpc.ResponseStreams,
                 Options = Options(new MethodOptions(), rpc.Options),
-            }));
-            written.Service.Add(target);
+            });
         }
 
-        return written;
+        return descriptor;
     }
 
     private DescriptorProto Write(ProtoMessage message, string? scope)
     {
         scope = ProtoTypes.Within(scope, message.Name);
-        var written = new DescriptorProto { Name = message.Name, Options = Options(new MessageOptions(), message.Options) };
-        written.Field.AddRange(message.Fields.Select(field => Write(field, scope)));
+        var descriptor = new DescriptorProto { Name = message.Name, Options = Options(new MessageOptions(), message.Options) };
+        descriptor.Field.AddRange(message.Fields.Select(field => Write(field, scope)));
+        AddOneOfs(descriptor, message, scope);
+        if (file.Syntax == "proto3")
+        {
+            AddSyntheticOneOfs(descriptor, message);
+        }
+
+        AddMapEntryTypes(descriptor, message, scope);
+        descriptor.NestedType.AddRange(message.MessagesAndGroups.Select(nested => Write(nested, scope)));
+        descriptor.EnumType.AddRange(message.Enums.Select(Write));
+        descriptor.Extension.AddRange(ExtensionsOf(message, scope));
+        AddReservedAndExtensionRanges(descriptor, message);
+        return descriptor;
+    }
+
+    private void AddOneOfs(DescriptorProto descriptor, ProtoMessage message, string scope)
+    {
         foreach (var oneOf in message.OneOfs)
         {
-            written.OneofDecl.Add(new OneofDescriptorProto { Name = oneOf.Name });
+            descriptor.OneofDecl.Add(new OneofDescriptorProto { Name = oneOf.Name });
             foreach (var field in oneOf.Fields)
             {
                 var member = Write(field, scope);
-                member.OneofIndex = written.OneofDecl.Count - 1;
-                written.Field.Add(member);
+                member.OneofIndex = descriptor.OneofDecl.Count - 1;
+                descriptor.Field.Add(member);
             }
         }
+    }
 
-        // Each optional field of proto3 gets a synthetic oneof. These oneofs come after all real ones.
-        var optional = message.Fields.Where(field => file.Syntax == "proto3" && field.Label == "optional").Select(field => field.Number).ToHashSet();
-        foreach (var field in written.Field.Where(field => optional.Contains(field.Number)))
+    /// <summary>Each optional field of proto3 gets a synthetic oneof. These oneofs come after all real ones.</summary>
+    private static void AddSyntheticOneOfs(DescriptorProto descriptor, ProtoMessage message)
+    {
+        var optionalNumbers = message.Fields
+            .Where(field => field.Label == "optional")
+            .Select(field => field.Number)
+            .ToHashSet();
+        foreach (var field in descriptor.Field.Where(field => optionalNumbers.Contains(field.Number)))
         {
             field.Proto3Optional = true;
-            field.OneofIndex = written.OneofDecl.Count;
-            written.OneofDecl.Add(new OneofDescriptorProto { Name = "_" + field.Name });
+            field.OneofIndex = descriptor.OneofDecl.Count;
+            descriptor.OneofDecl.Add(new OneofDescriptorProto { Name = "_" + field.Name });
         }
+    }
 
+    private void AddMapEntryTypes(DescriptorProto descriptor, ProtoMessage message, string scope)
+    {
         foreach (var map in message.Fields.Where(field => field.KeyType != null))
         {
             var entry = new DescriptorProto { Name = EntryOf(map), Options = new MessageOptions { MapEntry = true } };
             entry.Field.Add(Write(new ProtoField("optional", map.KeyType!, "key", 1, []), scope));
             entry.Field.Add(Write(new ProtoField("optional", map.Type, "value", 2, []), scope));
-            written.NestedType.Add(entry);
+            descriptor.NestedType.Add(entry);
         }
+    }
 
-        written.NestedType.AddRange(message.Messages.Concat(message.AllFields.Select(field => field.Group).OfType<ProtoMessage>())
-            .Select(nested => Write(nested, scope)));
-        written.EnumType.AddRange(message.Enums.Select(Write));
-        written.Extension.AddRange(ExtensionsOf(message, scope));
+    /// <summary>In the descriptor of a message, the end of a range is exclusive.</summary>
+    private static void AddReservedAndExtensionRanges(DescriptorProto descriptor, ProtoMessage message)
+    {
         foreach (var range in message.Reserved.SelectMany(ranges => ranges))
         {
             if (range.Name != null)
             {
-                written.ReservedName.Add(range.Name);
+                descriptor.ReservedName.Add(range.Name);
             }
             else
             {
-                written.ReservedRange.Add(new DescriptorProto.Types.ReservedRange { Start = range.From, End = range.To + 1 });
+                descriptor.ReservedRange.Add(new DescriptorProto.Types.ReservedRange { Start = range.From, End = range.To + 1 });
             }
         }
 
-        written.ExtensionRange.AddRange(message.Extensions.SelectMany(extension => extension.Ranges)
+        descriptor.ExtensionRange.AddRange(message.Extensions.SelectMany(extension => extension.Ranges)
             .Select(range => new DescriptorProto.Types.ExtensionRange { Start = range.From, End = range.To + 1 }));
-        return written;
     }
 
     private EnumDescriptorProto Write(ProtoEnum type)
     {
-        var written = new EnumDescriptorProto { Name = type.Name, Options = Options(new EnumOptions(), type.Options) };
-        written.Value.AddRange(type.Constants.Select(constant => new EnumValueDescriptorProto
+        var descriptor = new EnumDescriptorProto { Name = type.Name, Options = Options(new EnumOptions(), type.Options) };
+        descriptor.Value.AddRange(type.Constants.Select(constant => new EnumValueDescriptorProto
         {
             Name = constant.Name,
             Number = constant.Number,
             Options = Options(new EnumValueOptions(), constant.Options),
         }));
-        var reserved = type.Reserved.SelectMany(ranges => ranges).ToList();
-        written.ReservedName.AddRange(reserved.Select(range => range.Name).OfType<string>());
-        written.ReservedRange.AddRange(reserved.Where(range => range.Name == null)
-            .Select(range => new EnumDescriptorProto.Types.EnumReservedRange
+        foreach (var range in type.Reserved.SelectMany(ranges => ranges))
+        {
+            if (range.Name != null)
             {
-                Start = range.From,
-                End = range.To == ProtoRange.MaxNumber ? int.MaxValue : range.To
-            }));
-        return written;
+                descriptor.ReservedName.Add(range.Name);
+            }
+            else
+            {
+                // In an enum, "max" means the largest 32-bit number.
+                var end = range.To == ProtoRange.MaxNumber ? int.MaxValue : range.To;
+                descriptor.ReservedRange.Add(
+                    new EnumDescriptorProto.Types.EnumReservedRange { Start = range.From, End = end });
+            }
+        }
+
+        return descriptor;
     }
 
-    private IEnumerable<Field> ExtensionsOf(ProtoMessage owner, string? scope) => owner.Extends.SelectMany(extend => extend.Fields.Select(field =>
+    private IEnumerable<Field> ExtensionsOf(ProtoMessage owner, string? scope)
     {
-        var written = Write(field, scope);
-        written.Extendee = FullName(extend.Type, scope);
-        return written;
-    }));
+        foreach (var extend in owner.Extends)
+        {
+            foreach (var field in extend.Fields)
+            {
+                var descriptor = Write(field, scope);
+                descriptor.Extendee = FullName(extend.Type, scope);
+                yield return descriptor;
+            }
+        }
+    }
 
     private Field Write(ProtoField field, string? scope)
     {
-        var written = new Field
+        var descriptor = new Field
         {
             Name = field.Name,
             Number = field.Number,
             JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name),
-            Label = field.Label == "repeated" || field.KeyType != null ? Field.Types.Label.Repeated
-                : field.Label == "required" ? Field.Types.Label.Required
-                : Field.Types.Label.Optional,
+            Label = GetLabel(field),
             Options = Options(new FieldOptions(), field.Options),
         };
         if (field.Options.FirstOrDefault(option => option.Name == "default")?.Value is { } value)
         {
-            written.DefaultValue = value.Text ?? value.Word ?? "";
+            descriptor.DefaultValue = value.Text ?? value.Word ?? "";
         }
 
         if (field.KeyType != null)
         {
-            written.Type = Field.Types.Type.Message;
-            written.TypeName = $".{scope}.{EntryOf(field)}";
+            descriptor.Type = Field.Types.Type.Message;
+            descriptor.TypeName = $".{scope}.{EntryOf(field)}";
         }
         else if (ProtoTypes.Scalars.Contains(field.Type))
         {
-            written.Type = Enum.Parse<Field.Types.Type>(field.Type, ignoreCase: true);
+            descriptor.Type = Enum.Parse<Field.Types.Type>(field.Type, ignoreCase: true);
         }
         else
         {
-            written.Type = field.Group != null ? Field.Types.Type.Group
-                : types.Find(field.Type, scope)?.Enum != null ? Field.Types.Type.Enum
-                : Field.Types.Type.Message;
-            written.TypeName = FullName(field.Type, scope);
+            descriptor.Type = GetNamedTypeKind(field, scope);
+            descriptor.TypeName = FullName(field.Type, scope);
         }
 
-        return written;
+        return descriptor;
+    }
+
+    private static Field.Types.Label GetLabel(ProtoField field)
+    {
+        if (field.Label == "repeated" || field.KeyType != null)
+        {
+            return Field.Types.Label.Repeated;
+        }
+
+        return field.Label == "required" ? Field.Types.Label.Required : Field.Types.Label.Optional;
+    }
+
+    private Field.Types.Type GetNamedTypeKind(ProtoField field, string? scope)
+    {
+        if (field.Group != null)
+        {
+            return Field.Types.Type.Group;
+        }
+
+        var isEnum = types.Find(field.Type, scope)?.Enum != null;
+        return isEnum ? Field.Types.Type.Enum : Field.Types.Type.Message;
     }
 
     private static string EntryOf(ProtoField map)
     {
+        // The leading underscore makes the first letter upper case.
         var name = ProtoDescriptors.JsonNameOf("_" + map.Name);
         return name + "Entry";
     }

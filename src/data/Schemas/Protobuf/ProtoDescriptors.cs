@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Google.Protobuf.WellKnownTypes;
@@ -35,11 +36,7 @@ internal static class ProtoDescriptors
         try
         {
             var file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(text.Trim()));
-            // Many short texts are valid base64 by chance. Accept a descriptor only if it declares something or has the name of a file.
-            var declarations = file.MessageType.Count + file.EnumType.Count + file.Dependency.Count + file.Extension.Count + file.Service.Count;
-            var isFile = declarations > 0 || file.Package.Length > 0 || OptionsOf(file.Options).Count > 0 || file.HasEdition
-                || file.Syntax is "proto2" or "proto3" || file.Name.EndsWith(".proto", StringComparison.Ordinal);
-            return isFile ? Read(file) : null;
+            return IsPlausibleFile(file) ? Read(file) : null;
         }
         catch (Exception exception) when (exception is FormatException or InvalidProtocolBufferException)
         {
@@ -47,126 +44,275 @@ internal static class ProtoDescriptors
         }
     }
 
-    private static ProtoFile Read(FileDescriptorProto from)
+    /// <summary>
+    /// Many short texts are valid base64 by chance. A descriptor is accepted only if it declares something or has the
+    /// name of a file.
+    /// </summary>
+    private static bool IsPlausibleFile(FileDescriptorProto file)
+    {
+        var declarations = file.MessageType.Count + file.EnumType.Count + file.Dependency.Count
+            + file.Extension.Count + file.Service.Count;
+        if (declarations > 0 || file.Package.Length > 0 || OptionsOf(file.Options).Count > 0)
+        {
+            return true;
+        }
+
+        var declaresSyntax = file.HasEdition || file.Syntax is "proto2" or "proto3";
+        return declaresSyntax || file.Name.EndsWith(".proto", StringComparison.Ordinal);
+    }
+
+    private static ProtoFile Read(FileDescriptorProto descriptor)
     {
         var file = new ProtoFile
         {
-            Syntax = from.Syntax == "editions" ? from.Edition.ToString().TrimStart('_') : from.Syntax.Length > 0 ? from.Syntax : null,
-            Package = from.HasPackage && from.Package.Length > 0 ? from.Package : null,
+            Syntax = ReadSyntax(descriptor),
+            Package = descriptor.HasPackage && descriptor.Package.Length > 0 ? descriptor.Package : null,
         };
-        var publics = from.PublicDependency.ToHashSet();
-        var weak = from.WeakDependency.ToHashSet();
-        file.Imports.AddRange(from.Dependency.Select((name, i) => (name, publics.Contains(i) ? "public" : weak.Contains(i) ? "weak" : null)));
-        file.Content.Options.AddRange(OptionsOf(from.Options));
-        file.Content.Messages.AddRange(from.MessageType.Select(message => Read(message, file, 1)));
-        file.Content.Enums.AddRange(from.EnumType.Select(Read));
-        file.Content.Extends.AddRange(ExtendsOf(from.Extension, file));
-        file.Services.AddRange(from.Service.Select(service => new ProtoService(
-            service.Name,
-            [.. service.Method.Select(method => new ProtoRpc(
-                method.Name, method.InputType, method.ClientStreaming, method.OutputType, method.ServerStreaming, OptionsOf(method.Options)))],
-            OptionsOf(service.Options))));
+        file.Imports.AddRange(ReadImports(descriptor));
+        file.Content.Options.AddRange(OptionsOf(descriptor.Options));
+        file.Content.Messages.AddRange(descriptor.MessageType.Select(message => Read(message, file, 1)));
+        file.Content.Enums.AddRange(descriptor.EnumType.Select(Read));
+        file.Content.Extends.AddRange(ExtendsOf(descriptor.Extension, file));
+        file.Services.AddRange(descriptor.Service.Select(ReadService));
         return file;
     }
 
-    private static ProtoMessage Read(DescriptorProto from, ProtoFile file, int depth)
+    private static string? ReadSyntax(FileDescriptorProto descriptor) => descriptor.Syntax switch
+    {
+        "" => null,
+        "editions" => descriptor.Edition.ToString().TrimStart('_'),
+        _ => descriptor.Syntax,
+    };
+
+    private static IEnumerable<(string File, string? Kind)> ReadImports(FileDescriptorProto descriptor)
+    {
+        var publicIndexes = descriptor.PublicDependency.ToHashSet();
+        var weakIndexes = descriptor.WeakDependency.ToHashSet();
+        foreach (var (index, name) in descriptor.Dependency.Index())
+        {
+            if (publicIndexes.Contains(index))
+            {
+                yield return (name, "public");
+            }
+            else if (weakIndexes.Contains(index))
+            {
+                yield return (name, "weak");
+            }
+            else
+            {
+                yield return (name, null);
+            }
+        }
+    }
+
+    private static ProtoService ReadService(ServiceDescriptorProto service) =>
+        new(service.Name, [.. service.Method.Select(ReadRpc)], OptionsOf(service.Options));
+
+    private static ProtoRpc ReadRpc(MethodDescriptorProto method) => new(
+        method.Name,
+        method.InputType, method.ClientStreaming,
+        method.OutputType, method.ServerStreaming,
+        OptionsOf(method.Options));
+
+    private static ProtoMessage Read(DescriptorProto descriptor, ProtoFile file, int depth)
     {
         if (depth > ProtoParser.MaxDepth)
         {
             throw new InvalidSchemaException($"There are more than {ProtoParser.MaxDepth} levels of messages.");
         }
 
-        var message = new ProtoMessage(from.Name);
-        // In a descriptor, a map is a repeated field of an entry message that protoc generates.
-        var entries = from.NestedType.Where(nested => nested.Options?.MapEntry == true && nested.Field.Count == 2)
-            .DistinctBy(entry => entry.Name).ToDictionary(entry => entry.Name);
-        var groupNames = from.Field.Where(field => field.Type == FieldDescriptorProto.Types.Type.Group)
-            .Select(field => field.TypeName.Split('.')[^1]).ToHashSet();
-        var groups = from.NestedType.Where(nested => groupNames.Contains(nested.Name))
-            .DistinctBy(nested => nested.Name).ToDictionary(nested => nested.Name);
-        var members = from.Field.Where(field => field.HasOneofIndex && !field.Proto3Optional).ToLookup(field => field.OneofIndex);
-        ProtoField ReadOne(FieldDescriptorProto field)
+        var message = new ProtoMessage(descriptor.Name);
+        var mapEntries = FindMapEntryTypes(descriptor);
+        var groups = FindGroupTypes(descriptor);
+        message.Fields.AddRange(descriptor.Field.Where(field => !IsInRealOneOf(field)).Select(ReadMessageField));
+
+        var fieldsByOneOf = descriptor.Field.Where(IsInRealOneOf).ToLookup(field => field.OneofIndex);
+        foreach (var (index, oneOf) in descriptor.OneofDecl.Index())
         {
-            var typeName = field.TypeName.Split('.')[^1];
-            if (field.Type == FieldDescriptorProto.Types.Type.Message && entries.TryGetValue(typeName, out var entry)
-                && field.TypeName.EndsWith($"{from.Name}.{typeName}", StringComparison.Ordinal))
+            var fields = fieldsByOneOf[index].Select(field => ReadMessageField(field) with { Label = null }).ToList();
+            if (fields.Count > 0)
             {
-                return ReadField(field, file) with { Label = null, KeyType = TypeOf(entry.Field[0]), Type = TypeOf(entry.Field[1]) };
+                message.OneOfs.Add(new ProtoOneOf(oneOf.Name, fields, OptionsOf(oneOf.Options)));
+            }
+        }
+
+        var declaredMessages = descriptor.NestedType
+            .Where(nested => !mapEntries.ContainsKey(nested.Name) && !groups.ContainsKey(nested.Name));
+        message.Messages.AddRange(declaredMessages.Select(nested => Read(nested, file, depth + 1)));
+        message.Enums.AddRange(descriptor.EnumType.Select(Read));
+        AddReservedAndExtensionRanges(message, descriptor);
+        message.Extends.AddRange(ExtendsOf(descriptor.Extension, file));
+        message.Options.AddRange(OptionsOf(descriptor.Options));
+        return message;
+
+        ProtoField ReadMessageField(FieldDescriptorProto fieldDescriptor)
+        {
+            var field = ReadField(fieldDescriptor, file);
+            var typeName = GetShortTypeName(fieldDescriptor);
+            var isNestedMessage = fieldDescriptor.Type == FieldDescriptorProto.Types.Type.Message
+                && fieldDescriptor.TypeName.EndsWith($"{descriptor.Name}.{typeName}", StringComparison.Ordinal);
+            if (isNestedMessage && mapEntries.TryGetValue(typeName, out var entry))
+            {
+                return field with { Label = null, KeyType = TypeOf(entry.Field[0]), Type = TypeOf(entry.Field[1]) };
             }
 
-            return field.Type == FieldDescriptorProto.Types.Type.Group && groups.TryGetValue(typeName, out var group)
-                ? ReadField(field, file) with { Type = typeName, Group = Read(group, file, depth + 1) }
-                : ReadField(field, file);
-        }
+            if (IsGroup(fieldDescriptor) && groups.TryGetValue(typeName, out var group))
+            {
+                return field with { Type = typeName, Group = Read(group, file, depth + 1) };
+            }
 
-        message.Fields.AddRange(from.Field.Where(field => !field.HasOneofIndex || field.Proto3Optional).Select(ReadOne));
-        message.OneOfs.AddRange(from.OneofDecl.Select((oneOf, i) => new ProtoOneOf(
-            oneOf.Name,
-            [.. members[i].Select(field => ReadOne(field) with { Label = null })],
-            OptionsOf(oneOf.Options))).Where(oneOf => oneOf.Fields.Count > 0));
-        message.Messages.AddRange(from.NestedType.Where(nested => !entries.ContainsKey(nested.Name) && !groups.ContainsKey(nested.Name))
-            .Select(nested => Read(nested, file, depth + 1)));
-        message.Enums.AddRange(from.EnumType.Select(Read));
-        // In descriptors, the end of a range is exclusive for messages and inclusive for enums.
-        message.Reserved.AddRange(from.ReservedRange.Select(range => (IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End - 1)]));
-        message.Reserved.AddRange(from.ReservedName.Select(name => (IReadOnlyList<ProtoRange>)[new ProtoRange(0, 0, name)]));
-        message.Extensions.AddRange(from.ExtensionRange.Select(range =>
-            ((IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End - 1)], OptionsOf(range.Options))));
-        message.Extends.AddRange(ExtendsOf(from.Extension, file));
-        message.Options.AddRange(OptionsOf(from.Options));
-        return message;
+            return field;
+        }
     }
 
-    private static ProtoEnum Read(EnumDescriptorProto from) => new(
-        from.Name,
-        [.. from.Value.Select(value => new ProtoConstant(value.Name, value.Number, OptionsOf(value.Options)))],
-        [.. from.ReservedRange.Select(range => (IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End)]),
-         .. from.ReservedName.Select(name => (IReadOnlyList<ProtoRange>)[new ProtoRange(0, 0, name)])],
-        OptionsOf(from.Options));
+    /// <summary>In a descriptor, a map is a repeated field of an entry message that protoc generates.</summary>
+    private static Dictionary<string, DescriptorProto> FindMapEntryTypes(DescriptorProto message) =>
+        IndexByName(message.NestedType.Where(nested => nested.Options?.MapEntry == true && nested.Field.Count == 2));
 
-    private static IEnumerable<ProtoExtend> ExtendsOf(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) =>
-        fields.GroupBy(field => field.Extendee).Select(group => new ProtoExtend(group.Key, [.. group.Select(field => ReadField(field, file))]));
-
-    private static ProtoField ReadField(FieldDescriptorProto from, ProtoFile file)
+    private static Dictionary<string, DescriptorProto> FindGroupTypes(DescriptorProto message)
     {
-        var options = OptionsOf(from.Options).ToList();
-        if (from.HasDefaultValue)
+        var groupNames = message.Field.Where(IsGroup).Select(GetShortTypeName).ToHashSet();
+        return IndexByName(message.NestedType.Where(nested => groupNames.Contains(nested.Name)));
+    }
+
+    private static Dictionary<string, DescriptorProto> IndexByName(IEnumerable<DescriptorProto> messages) =>
+        messages.DistinctBy(message => message.Name).ToDictionary(message => message.Name);
+
+    private static string GetShortTypeName(FieldDescriptorProto field) => field.TypeName.Split('.')[^1];
+
+    private static bool IsGroup(FieldDescriptorProto field) => field.Type == FieldDescriptorProto.Types.Type.Group;
+
+    /// <summary>False for an optional field of proto3, whose oneof is synthetic.</summary>
+    private static bool IsInRealOneOf(FieldDescriptorProto field) => field.HasOneofIndex && !field.Proto3Optional;
+
+    /// <summary>In descriptors, the end of a range is exclusive for messages and inclusive for enums.</summary>
+    private static void AddReservedAndExtensionRanges(ProtoMessage message, DescriptorProto descriptor)
+    {
+        message.Reserved.AddRange(descriptor.ReservedRange.Select(range => CreateRange(range.Start, range.End - 1)));
+        message.Reserved.AddRange(descriptor.ReservedName.Select(CreateReservedName));
+        foreach (var range in descriptor.ExtensionRange)
         {
-            options.Add(new ProtoOption("default", from.Type is FieldDescriptorProto.Types.Type.String or FieldDescriptorProto.Types.Type.Bytes
-                ? new ProtoValue(Text: from.DefaultValue)
-                : new ProtoValue(Word: from.DefaultValue)));
+            message.Extensions.Add((CreateRange(range.Start, range.End - 1), OptionsOf(range.Options)));
+        }
+    }
+
+    private static IReadOnlyList<ProtoRange> CreateRange(int first, int last) => [new ProtoRange(first, last)];
+
+    private static IReadOnlyList<ProtoRange> CreateReservedName(string name) => [new ProtoRange(0, 0, name)];
+
+    private static ProtoEnum Read(EnumDescriptorProto descriptor)
+    {
+        var constants = descriptor.Value
+            .Select(value => new ProtoConstant(value.Name, value.Number, OptionsOf(value.Options)));
+        var reservedNumbers = descriptor.ReservedRange.Select(range => CreateRange(range.Start, range.End));
+        var reservedNames = descriptor.ReservedName.Select(CreateReservedName);
+        return new ProtoEnum(
+            descriptor.Name, [.. constants], [.. reservedNumbers, .. reservedNames], OptionsOf(descriptor.Options));
+    }
+
+    private static IEnumerable<ProtoExtend> ExtendsOf(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) => fields
+        .GroupBy(field => field.Extendee)
+        .Select(group => new ProtoExtend(group.Key, [.. group.Select(field => ReadField(field, file))]));
+
+    private static ProtoField ReadField(FieldDescriptorProto descriptor, ProtoFile file)
+    {
+        var options = OptionsOf(descriptor.Options).ToList();
+        if (descriptor.HasDefaultValue)
+        {
+            options.Add(new ProtoOption("default", ReadDefaultValue(descriptor)));
         }
 
-        if (from.HasJsonName && from.JsonName != JsonNameOf(from.Name))
+        if (descriptor.HasJsonName && descriptor.JsonName != JsonNameOf(descriptor.Name))
         {
-            options.Add(new ProtoOption("json_name", new ProtoValue(Text: from.JsonName)));
+            options.Add(new ProtoOption("json_name", new ProtoValue(Text: descriptor.JsonName)));
         }
 
-        var label = from.Label == FieldDescriptorProto.Types.Label.Repeated ? "repeated"
-            : from.Proto3Optional ? "optional"
-            : file.Syntax == "proto3" || file.IsEdition ? null
-            : from.Label == FieldDescriptorProto.Types.Label.Required ? "required" : "optional";
-        return new ProtoField(label, TypeOf(from), from.Name, from.Number, options);
+        return new ProtoField(ReadLabel(descriptor, file), TypeOf(descriptor), descriptor.Name, descriptor.Number, options);
+    }
+
+    private static ProtoValue ReadDefaultValue(FieldDescriptorProto field)
+    {
+        if (field.Type is FieldDescriptorProto.Types.Type.String or FieldDescriptorProto.Types.Type.Bytes)
+        {
+            return new ProtoValue(Text: field.DefaultValue);
+        }
+
+        return new ProtoValue(Word: field.DefaultValue);
+    }
+
+    private static string? ReadLabel(FieldDescriptorProto field, ProtoFile file)
+    {
+        if (field.Label == FieldDescriptorProto.Types.Label.Repeated)
+        {
+            return "repeated";
+        }
+
+        if (field.Proto3Optional)
+        {
+            return "optional";
+        }
+
+        if (file.Syntax == "proto3" || file.IsEdition)
+        {
+            return null;
+        }
+
+        return field.Label == FieldDescriptorProto.Types.Label.Required ? "required" : "optional";
     }
 
     /// <summary>The default JSON name of a field: underscores are removed, and the letter after each becomes upper case.</summary>
-    public static string JsonNameOf(string name) =>
-        string.Concat(name.Select((c, i) => c == '_' ? "" : (i > 0 && name[i - 1] == '_' ? char.ToUpperInvariant(c) : c).ToString()));
+    public static string JsonNameOf(string name)
+    {
+        var jsonName = new StringBuilder(name.Length);
+        var followsUnderscore = false;
+        foreach (var c in name)
+        {
+            if (c != '_')
+            {
+                jsonName.Append(followsUnderscore ? char.ToUpperInvariant(c) : c);
+            }
+
+            followsUnderscore = c == '_';
+        }
+
+        return jsonName.ToString();
+    }
 
     private static string TypeOf(FieldDescriptorProto field) => field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
 
     /// <summary>Reads the options that Protobuf itself defines. Custom options are dropped, because their types are unknown here.</summary>
-    private static IReadOnlyList<ProtoOption> OptionsOf(IMessage? options) => options == null ? [] :
-        [.. options.Descriptor.Fields.InFieldNumberOrder()
-            .Where(field => !field.IsRepeated && field.FieldType != FieldType.Message && field.Accessor.HasValue(options))
-            .Select(field => new ProtoOption(field.Name, field.Accessor.GetValue(options) switch
+    private static IReadOnlyList<ProtoOption> OptionsOf(IMessage? message)
+    {
+        if (message == null)
+        {
+            return [];
+        }
+
+        var options = new List<ProtoOption>();
+        foreach (var field in message.Descriptor.Fields.InFieldNumberOrder())
+        {
+            if (!field.IsRepeated && field.FieldType != FieldType.Message && field.Accessor.HasValue(message))
             {
-                string text => new ProtoValue(Text: text),
-                bool value => new ProtoValue(Word: value ? "true" : "false"),
-                var value when field.FieldType == FieldType.Enum =>
-                    new ProtoValue(Word: field.EnumType.FindValueByNumber((int)value)?.Name ?? ((int)value).ToString()),
-                var value => new ProtoValue(Word: value.ToString()),
-            })),
-         .. OptionsOf(options.Descriptor.FindFieldByName("features")?.Accessor.GetValue(options) as IMessage)
-            .Select(feature => feature with { Name = $"features.{feature.Name}" })];
+                options.Add(new ProtoOption(field.Name, ConvertOptionValue(field, field.Accessor.GetValue(message))));
+            }
+        }
+
+        var features = message.Descriptor.FindFieldByName("features")?.Accessor.GetValue(message) as IMessage;
+        foreach (var feature in OptionsOf(features))
+        {
+            options.Add(feature with { Name = $"features.{feature.Name}" });
+        }
+
+        return options;
+    }
+
+    private static ProtoValue ConvertOptionValue(FieldDescriptor field, object value) => value switch
+    {
+        string text => new ProtoValue(Text: text),
+        true => new ProtoValue(Word: "true"),
+        false => new ProtoValue(Word: "false"),
+        _ when field.FieldType == FieldType.Enum =>
+            new ProtoValue(Word: field.EnumType.FindValueByNumber((int)value)?.Name ?? ((int)value).ToString()),
+        _ => new ProtoValue(Word: value.ToString()),
+    };
 }

@@ -60,6 +60,10 @@ internal sealed class ProtoMessage(string name)
     public List<ProtoOption> Options { get; } = [];
 
     public IEnumerable<ProtoField> AllFields => Fields.Concat(OneOfs.SelectMany(oneOf => oneOf.Fields));
+
+    /// <summary>The nested messages, followed by the messages that group fields declare.</summary>
+    public IEnumerable<ProtoMessage> MessagesAndGroups =>
+        Messages.Concat(AllFields.Select(member => member.Group).OfType<ProtoMessage>());
 }
 
 internal sealed class ProtoFile

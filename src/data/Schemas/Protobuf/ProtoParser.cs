@@ -27,7 +27,8 @@ internal sealed class ProtoParser
 
     private void ReadDeclaration()
     {
-        switch (Word())
+        var word = Word();
+        switch (word)
         {
             case "syntax" or "edition":
                 Expect("=");
@@ -39,14 +40,19 @@ internal sealed class ProtoParser
                 Expect(";");
                 break;
             case "import":
-                var kind = _tokens.Is("public") || _tokens.Is("weak") ? Word() : null;
+                string? kind = null;
+                if (_tokens.Is("public") || _tokens.Is("weak"))
+                {
+                    kind = Word();
+                }
+
                 _file.Imports.Add((Text(), kind));
                 Expect(";");
                 break;
             case "service":
                 _file.Services.Add(ReadService());
                 break;
-            case var word:
+            default:
                 if (!ReadMember(_file.Content, word))
                 {
                     throw _tokens.Invalid($"'{word}' begins no declaration");
@@ -57,6 +63,7 @@ internal sealed class ProtoParser
 
         while (Skip(";"))
         {
+            // Empty statements are allowed.
         }
     }
 
@@ -88,33 +95,35 @@ internal sealed class ProtoParser
 
     private ProtoMessage ReadMessage(ProtoMessage message)
     {
-        Block(() =>
-        {
-            var word = Word();
-            if (ReadMember(message, word))
-            {
-                return;
-            }
-
-            switch (word)
-            {
-                case "oneof":
-                    message.OneOfs.Add(ReadOneOf());
-                    break;
-                case "reserved":
-                    message.Reserved.Add(ReadRanges());
-                    Expect(";");
-                    break;
-                case "extensions":
-                    message.Extensions.Add((ReadRanges(), ReadOptions()));
-                    Expect(";");
-                    break;
-                default:
-                    message.Fields.Add(ReadField(word));
-                    break;
-            }
-        });
+        Block(() => ReadMessageMember(message));
         return message;
+    }
+
+    private void ReadMessageMember(ProtoMessage message)
+    {
+        var word = Word();
+        if (ReadMember(message, word))
+        {
+            return;
+        }
+
+        switch (word)
+        {
+            case "oneof":
+                message.OneOfs.Add(ReadOneOf());
+                break;
+            case "reserved":
+                message.Reserved.Add(ReadRanges());
+                Expect(";");
+                break;
+            case "extensions":
+                message.Extensions.Add((ReadRanges(), ReadOptions()));
+                Expect(";");
+                break;
+            default:
+                message.Fields.Add(ReadField(word));
+                break;
+        }
     }
 
     private ProtoOneOf ReadOneOf()
@@ -140,12 +149,18 @@ internal sealed class ProtoParser
 
     private ProtoField ReadField(string word)
     {
-        var label = word is "required" or "optional" or "repeated" ? word : null;
-        var type = label == null ? word : Word();
-        string? key = null;
+        string? label = null;
+        var type = word;
+        if (word is "required" or "optional" or "repeated")
+        {
+            label = word;
+            type = Word();
+        }
+
+        string? keyType = null;
         if (type == "map" && Skip("<"))
         {
-            key = Name();
+            keyType = Name();
             Expect(",");
             type = Name();
             Expect(">");
@@ -166,7 +181,7 @@ internal sealed class ProtoParser
             throw _tokens.Invalid($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
         }
 
-        return new ProtoField(label, type, name, number, options, key);
+        return new ProtoField(label, type, name, number, options, keyType);
     }
 
     private ProtoEnum ReadEnum()
@@ -178,6 +193,7 @@ internal sealed class ProtoParser
         Block(() =>
         {
             var word = Word();
+            // A keyword that is followed by "=" is the name of a constant.
             if (word == "option" && !_tokens.Is("="))
             {
                 options.Add(ReadOption());
@@ -204,40 +220,48 @@ internal sealed class ProtoParser
         var options = new List<ProtoOption>();
         Block(() =>
         {
-            if (Word() is "option")
+            var keyword = Word();
+            if (keyword == "option")
             {
                 options.Add(ReadOption());
                 Expect(";");
-                return;
-            }
-
-            var method = Name();
-            var (request, requestStreams) = ReadArgument();
-            if (Word() != "returns")
-            {
-                throw _tokens.Invalid($"the method '{method}' does not say what it returns");
-            }
-
-            var (response, responseStreams) = ReadArgument();
-            var ofMethod = new List<ProtoOption>();
-            if (_tokens.Is("{"))
-            {
-                Block(() =>
-                {
-                    Word();
-                    ofMethod.Add(ReadOption());
-                    Expect(";");
-                });
-                Skip(";");
             }
             else
             {
-                Expect(";");
+                rpcs.Add(ReadRpc());
             }
-
-            rpcs.Add(new ProtoRpc(method, request, requestStreams, response, responseStreams, ofMethod));
         });
         return new ProtoService(name, rpcs, options);
+    }
+
+    private ProtoRpc ReadRpc()
+    {
+        var method = Name();
+        var (request, requestStreams) = ReadArgument();
+        if (Word() != "returns")
+        {
+            throw _tokens.Invalid($"the method '{method}' does not say what it returns");
+        }
+
+        var (response, responseStreams) = ReadArgument();
+        var options = new List<ProtoOption>();
+        if (_tokens.Is("{"))
+        {
+            Block(() =>
+            {
+                // The keyword "option".
+                Word();
+                options.Add(ReadOption());
+                Expect(";");
+            });
+            Skip(";");
+        }
+        else
+        {
+            Expect(";");
+        }
+
+        return new ProtoRpc(method, request, requestStreams, response, responseStreams, options);
     }
 
     private (string Type, bool Streams) ReadArgument()
@@ -245,7 +269,11 @@ internal sealed class ProtoParser
         Expect("(");
         var type = Name();
         var streams = type == "stream" && !_tokens.Is(")");
-        type = streams ? Name() : type;
+        if (streams)
+        {
+            type = Name();
+        }
+
         Expect(")");
         return (type, streams);
     }
@@ -255,32 +283,39 @@ internal sealed class ProtoParser
         var ranges = new List<ProtoRange>();
         do
         {
-            if (_tokens.Kind == ProtoToken.Text)
-            {
-                ranges.Add(new ProtoRange(0, 0, Text()));
-                continue;
-            }
-
-            if (_tokens.Kind == ProtoToken.Word && (char.IsAsciiLetter(_tokens.Value[0]) || _tokens.Value[0] == '_'))
-            {
-                // Editions write names without quotes.
-                ranges.Add(new ProtoRange(0, 0, Word()));
-                continue;
-            }
-
-            var from = Number();
-            var to = from;
-            var isWrittenOut = _tokens.Is("to");
-            if (isWrittenOut)
-            {
-                Word();
-                to = _tokens.Is("max") ? (Word(), ProtoRange.MaxNumber).Item2 : Number();
-            }
-
-            ranges.Add(new ProtoRange(from, to, IsWrittenOut: isWrittenOut));
+            ranges.Add(ReadRange());
         }
         while (Skip(","));
         return ranges;
+    }
+
+    private ProtoRange ReadRange()
+    {
+        if (_tokens.Kind == ProtoToken.Text)
+        {
+            return new ProtoRange(0, 0, Text());
+        }
+
+        if (_tokens.Kind == ProtoToken.Word && IsIdentifierStart(_tokens.Value[0]))
+        {
+            // Editions write names without quotes.
+            return new ProtoRange(0, 0, Word());
+        }
+
+        var from = Number();
+        if (!_tokens.Is("to"))
+        {
+            return new ProtoRange(from, from);
+        }
+
+        _tokens.Next();
+        if (_tokens.Is("max"))
+        {
+            _tokens.Next();
+            return new ProtoRange(from, ProtoRange.MaxNumber, IsWrittenOut: true);
+        }
+
+        return new ProtoRange(from, Number(), IsWrittenOut: true);
     }
 
     /// <summary>Reads the options in square brackets, if there are any.</summary>
@@ -367,22 +402,40 @@ internal sealed class ProtoParser
         var members = new List<(string, ProtoValue)>();
         while (!Skip(end))
         {
-            var name = Skip("[") ? $"[{Word()}{(Skip("/") ? "/" + Word() : "")}]" : Word();
-            if (name[0] == '[')
-            {
-                Expect("]");
-            }
-
-            if (!Skip(":") && !_tokens.Is("{") && !_tokens.Is("<"))
+            var name = ReadMemberName();
+            var hasColon = Skip(":");
+            // The colon is optional before a message.
+            if (!hasColon && !_tokens.Is("{") && !_tokens.Is("<"))
             {
                 throw _tokens.Invalid($"':' is missing behind '{name}'");
             }
 
             members.Add((name, ReadValue()));
-            _ = Skip(",") || Skip(";");
+            if (!Skip(","))
+            {
+                Skip(";");
+            }
         }
 
         return ProtoOptions.Merge(members);
+    }
+
+    /// <summary>Reads <c>name</c>, <c>[extension]</c> or <c>[domain/type]</c>.</summary>
+    private string ReadMemberName()
+    {
+        if (!Skip("["))
+        {
+            return Word();
+        }
+
+        var name = Word();
+        if (Skip("/"))
+        {
+            name += "/" + Word();
+        }
+
+        Expect("]");
+        return $"[{name}]";
     }
 
     private void Block(Action readMember)
@@ -402,7 +455,8 @@ internal sealed class ProtoParser
 
     private void Enter()
     {
-        if (++_depth > MaxDepth)
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw _tokens.Invalid($"there are more than {MaxDepth} levels");
         }
@@ -420,32 +474,58 @@ internal sealed class ProtoParser
         return word;
     }
 
-    private string Name() => _tokens.Kind == ProtoToken.Word && (char.IsAsciiLetter(_tokens.Value[0]) || _tokens.Value[0] is '_' or '.')
-        && !_tokens.Value.EndsWith('.')
-        && !_tokens.Value.Contains("..", StringComparison.Ordinal)
-        ? Word()
-        : throw _tokens.Invalid($"a name is expected instead of '{_tokens.Value}'");
+    private string Name()
+    {
+        if (_tokens.Kind != ProtoToken.Word || !IsValidName(_tokens.Value))
+        {
+            throw _tokens.Invalid($"a name is expected instead of '{_tokens.Value}'");
+        }
+
+        return Word();
+    }
+
+    private static bool IsValidName(string word)
+    {
+        var hasValidStart = IsIdentifierStart(word[0]) || word[0] == '.';
+        return hasValidStart && !word.EndsWith('.') && !word.Contains("..", StringComparison.Ordinal);
+    }
+
+    private static bool IsIdentifierStart(char c) => char.IsAsciiLetter(c) || c == '_';
 
     private int Number()
     {
-        var digits = _tokens.Value.TrimStart('-', '+');
-        var sign = _tokens.Value.StartsWith('-') ? -1 : 1;
-        var isHex = digits.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        var read = long.TryParse(
-            isHex ? digits[2..] : digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None, CultureInfo.InvariantCulture, out var number);
-        if (read && digits is ['0', _, ..] && !digits.AsSpan().ContainsAnyExceptInRange('0', '7'))
-        {
-            // As in C, a leading zero means octal.
-            number = Convert.ToInt64(digits.TrimStart('0').PadLeft(1, '0'), 8);
-        }
-
-        if (_tokens.Kind != ProtoToken.Word || !read || number < 0 || sign * number is < int.MinValue or > int.MaxValue)
+        var isParsed = TryParseMagnitude(_tokens.Value.TrimStart('-', '+'), out var magnitude);
+        var number = _tokens.Value.StartsWith('-') ? -magnitude : magnitude;
+        if (_tokens.Kind != ProtoToken.Word || !isParsed || number is < int.MinValue or > int.MaxValue)
         {
             throw _tokens.Invalid($"a whole number is expected instead of '{_tokens.Value}'");
         }
 
         _tokens.Next();
-        return (int)(sign * number);
+        return (int)number;
+    }
+
+    private static bool TryParseMagnitude(string digits, out long magnitude)
+    {
+        if (digits.StartsWith("0x", StringComparison.OrdinalIgnoreCase))
+        {
+            // Sixteen hexadecimal digits can set the sign bit.
+            return long.TryParse(digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out magnitude)
+                && magnitude >= 0;
+        }
+
+        if (!long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out magnitude))
+        {
+            return false;
+        }
+
+        // As in C, a leading zero means octal.
+        if (digits is ['0', _, ..] && !digits.AsSpan().ContainsAnyExceptInRange('0', '7'))
+        {
+            magnitude = Convert.ToInt64(digits.TrimStart('0').PadLeft(1, '0'), fromBase: 8);
+        }
+
+        return true;
     }
 
     private string Text()

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Milena.Schemas;
@@ -44,31 +43,47 @@ internal sealed class ProtoTokens
         }
         else if (_text[_at] is '"' or '\'')
         {
-            (Kind, Value) = (ProtoToken.Text, ReadString());
+            Value = ReadString();
+            Kind = ProtoToken.Text;
         }
-        else if (IsPartOfWord(_text[_at]) || (_text[_at] is '-' or '+' && _at + 1 < _text.Length && IsPartOfWord(_text[_at + 1])))
+        else if (IsPartOfWord(_text[_at]) || IsAtLeadingSign())
         {
-            do
-            {
-                _at++;
-            }
-            while (_at < _text.Length
-                && (IsPartOfWord(_text[_at]) || (_text[_at] is '-' or '+' && _text[_at - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_start]))));
-            (Kind, Value) = (ProtoToken.Word, _text[_start.._at]);
+            Value = ReadWord();
+            Kind = ProtoToken.Word;
         }
         else
         {
-            (Kind, Value) = (ProtoToken.Symbol, _text[_at++].ToString());
+            Value = _text[_at].ToString();
+            Kind = ProtoToken.Symbol;
+            _at++;
         }
     }
 
     public InvalidSchemaException Invalid(string reason)
     {
         var before = _text.AsSpan(0, _start);
-        return new InvalidSchemaException($"Line {before.Count('\n') + 1}, column {_start - before.LastIndexOf('\n')}: {reason}.");
+        var line = before.Count('\n') + 1;
+        var column = _start - before.LastIndexOf('\n');
+        return new InvalidSchemaException($"Line {line}, column {column}: {reason}.");
     }
 
     private static bool IsPartOfWord(char c) => char.IsAsciiLetterOrDigit(c) || c is '_' or '.';
+
+    private bool IsAtLeadingSign() => _text[_at] is '-' or '+' && _at + 1 < _text.Length && IsPartOfWord(_text[_at + 1]);
+
+    private bool IsAtExponentSign() =>
+        _text[_at] is '-' or '+' && _text[_at - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_start]);
+
+    private string ReadWord()
+    {
+        _at++;
+        while (_at < _text.Length && (IsPartOfWord(_text[_at]) || IsAtExponentSign()))
+        {
+            _at++;
+        }
+
+        return _text[_start.._at];
+    }
 
     private void SkipBlanks()
     {
@@ -114,20 +129,7 @@ internal sealed class ProtoTokens
             }
 
             _at++;
-            var escape = _text[_at++];
-            _ = escape switch
-            {
-                'a' => value.Append('\a'),
-                'b' => value.Append('\b'),
-                'f' => value.Append('\f'),
-                'n' => value.Append('\n'),
-                'r' => value.Append('\r'),
-                't' => value.Append('\t'),
-                'v' => value.Append('\v'),
-                'x' or 'X' => value.Append((char)ReadDigits(16, 2)),
-                >= '0' and <= '7' => value.Append((char)((_at--, ReadDigits(8, 3)).Item2 & 0xFF)),
-                _ => value.Append(escape),
-            };
+            value.Append(ReadEscape());
         }
 
         if (_at == _text.Length || _text[_at] != quote)
@@ -139,20 +141,44 @@ internal sealed class ProtoTokens
         return value.ToString();
     }
 
-    private int ReadDigits(int radix, int max)
+    /// <summary>Reads what follows a backslash.</summary>
+    private char ReadEscape()
     {
-        var from = _at;
-        while (_at < _text.Length && _at - from < max && (radix == 16 ? char.IsAsciiHexDigit(_text[_at]) : _text[_at] is >= '0' and <= '7'))
+        if (IsDigit(_text[_at], radix: 8))
+        {
+            return (char)(ReadDigits(radix: 8, maxDigits: 3) & 0xFF);
+        }
+
+        var escape = _text[_at++];
+        return escape switch
+        {
+            'a' => '\a',
+            'b' => '\b',
+            'f' => '\f',
+            'n' => '\n',
+            'r' => '\r',
+            't' => '\t',
+            'v' => '\v',
+            'x' or 'X' => (char)ReadDigits(radix: 16, maxDigits: 2),
+            _ => escape,
+        };
+    }
+
+    private int ReadDigits(int radix, int maxDigits)
+    {
+        var start = _at;
+        while (_at < _text.Length && _at - start < maxDigits && IsDigit(_text[_at], radix))
         {
             _at++;
         }
 
-        if (_at == from)
+        if (_at == start)
         {
             throw Invalid("an escape has no digits");
         }
 
-        return _text[from.._at].Aggregate(
-            0, (number, digit) => (number * radix) + int.Parse(digit.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+        return Convert.ToInt32(_text[start.._at], radix);
     }
+
+    private static bool IsDigit(char c, int radix) => radix == 16 ? char.IsAsciiHexDigit(c) : c is >= '0' and <= '7';
 }

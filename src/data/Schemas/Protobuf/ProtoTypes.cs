@@ -36,16 +36,26 @@ internal sealed class ProtoTypes
             Add(referenced, referenced.Content, referenced.Package);
         }
 
-        var imports = references.Values.Append(file).SelectMany(from => from.Imports).Select(import => import.File).Distinct().ToList();
+        ResolveImports(references, isStrict);
+        if (isStrict)
+        {
+            new ProtoChecks(file, this).Check();
+        }
+    }
+
+    private void ResolveImports(IReadOnlyDictionary<string, ProtoFile> references, bool isStrict)
+    {
+        var allFiles = references.Values.Append(_file);
+        var imports = allFiles.SelectMany(file => file.Imports).Select(import => import.File).Distinct().ToList();
         // A reference may be named after its message instead of its file. It can stand for any import, and the checks find missing types.
         var hasReferenceByOtherName = references.Keys.Except(imports).Any();
         foreach (var import in imports.Where(name => !references.ContainsKey(name)))
         {
-            if (ProtoDescriptors.WellKnownFile(import) is { } known)
+            if (ProtoDescriptors.WellKnownFile(import) is { } wellKnown)
             {
-                Add(known, known.Content, known.Package);
+                Add(wellKnown, wellKnown.Content, wellKnown.Package);
             }
-            else if (Opaque.FirstOrDefault(opaque => import.StartsWith(opaque.Folder, StringComparison.Ordinal)) is { Package: { } package })
+            else if (FindOpaquePackage(import) is { } package)
             {
                 _opaque.Add(package);
             }
@@ -54,12 +64,10 @@ internal sealed class ProtoTypes
                 throw new InvalidSchemaException($"The imported file '{import}' is none of the references.");
             }
         }
-
-        if (isStrict)
-        {
-            new ProtoChecks(file, this).Check();
-        }
     }
+
+    private static string? FindOpaquePackage(string import) =>
+        Opaque.FirstOrDefault(opaque => import.StartsWith(opaque.Folder, StringComparison.Ordinal)).Package;
 
     /// <summary>Finds a type as Protobuf does: first in the scope, then in each enclosing scope.</summary>
     /// <param name="scope">The full name of the message in which the name is used, or the package.</param>
@@ -70,11 +78,11 @@ internal sealed class ProtoTypes
             return FindFull(name[1..]);
         }
 
-        for (var around = scope ?? ""; around.Length > 0; around = around[..Math.Max(0, around.LastIndexOf('.'))])
+        for (var current = scope ?? ""; current.Length > 0; current = GetEnclosingScope(current))
         {
-            if (FindFull($"{around}.{name}") is { } found)
+            if (FindFull($"{current}.{name}") is { } type)
             {
-                return found;
+                return type;
             }
         }
 
@@ -84,11 +92,11 @@ internal sealed class ProtoTypes
     /// <summary>The full name of an extension field, such as a custom option; the name itself if it is unknown.</summary>
     public string FindExtension(string name, string? scope)
     {
-        for (var around = scope ?? ""; around.Length > 0; around = around[..Math.Max(0, around.LastIndexOf('.'))])
+        for (var current = scope ?? ""; current.Length > 0; current = GetEnclosingScope(current))
         {
-            if (_extensions.Contains($"{around}.{name}"))
+            if (_extensions.Contains($"{current}.{name}"))
             {
-                return $"{around}.{name}";
+                return $"{current}.{name}";
             }
         }
 
@@ -102,13 +110,22 @@ internal sealed class ProtoTypes
 
     public bool IsOwn(ProtoType type) => type.File == _file;
 
-    private ProtoType? FindFull(string name) =>
-        _types.GetValueOrDefault(name)
-            ?? (_opaque.Any(package => name.StartsWith(package, StringComparison.Ordinal)) ? new ProtoType(name, null) : null);
+    private static string GetEnclosingScope(string scope) => scope[..Math.Max(0, scope.LastIndexOf('.'))];
+
+    private ProtoType? FindFull(string name)
+    {
+        if (_types.TryGetValue(name, out var type))
+        {
+            return type;
+        }
+
+        var isOpaque = _opaque.Any(package => name.StartsWith(package, StringComparison.Ordinal));
+        return isOpaque ? new ProtoType(name, File: null) : null;
+    }
 
     private void Add(ProtoFile file, ProtoMessage owner, string? scope)
     {
-        foreach (var message in owner.Messages.Concat(owner.AllFields.Select(field => field.Group).OfType<ProtoMessage>()))
+        foreach (var message in owner.MessagesAndGroups)
         {
             var name = Within(scope, message.Name);
             var type = new ProtoType(name, file, Message: message);
@@ -118,10 +135,10 @@ internal sealed class ProtoTypes
         }
 
         _extensions.UnionWith(owner.Extends.SelectMany(extend => extend.Fields).Select(field => Within(scope, field.Name)));
-        foreach (var constants in owner.Enums)
+        foreach (var enumType in owner.Enums)
         {
-            var name = Within(scope, constants.Name);
-            _types.TryAdd(name, new ProtoType(name, file, Enum: constants));
+            var name = Within(scope, enumType.Name);
+            _types.TryAdd(name, new ProtoType(name, file, Enum: enumType));
         }
     }
 }

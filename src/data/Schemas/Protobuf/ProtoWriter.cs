@@ -9,6 +9,8 @@ namespace Milena.Schemas;
 /// </param>
 internal sealed class ProtoWriter(ProtoTypes? types)
 {
+    private const int IndentWidth = 2;
+
     private readonly StringBuilder _text = new();
     private int _depth;
 
@@ -30,9 +32,11 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     {
         _scope = file.Package;
         // Normalized text omits proto2, because that is the default syntax.
-        if (file.Syntax != null && !(IsNormalized && file.Syntax == "proto2"))
+        var omitsSyntax = IsNormalized && file.Syntax == "proto2";
+        if (file.Syntax != null && !omitsSyntax)
         {
-            Line($"{(file.IsEdition ? "edition" : "syntax")} = \"{file.Syntax}\";");
+            var keyword = file.IsEdition ? "edition" : "syntax";
+            Line($"{keyword} = \"{file.Syntax}\";");
         }
 
         if (file.Package != null)
@@ -40,39 +44,51 @@ internal sealed class ProtoWriter(ProtoTypes? types)
             Line($"package {file.Package};");
         }
 
-        var imports = file.Imports.OrderBy(import => import.Kind == "public");
-        var ordered = IsNormalized ? imports.ThenBy(import => import.File, StringComparer.Ordinal).Distinct() : imports;
-        Section(ordered.ToList(), import => Line($"import {(import.Kind == null ? "" : import.Kind + " ")}\"{Escape(import.File)}\";"));
+        Section(ArrangeImports(file), WriteImport);
         Section(Sorted(file.Content.Options), WriteOption);
         WriteTypes(file.Content, file.Package);
         Section(Grouped(file.Content.Extends, file.Package), extend => WriteExtend(extend, file.Package));
         Section(file.Services, service => WriteService(service, file.Package));
     }
 
+    private void WriteImport((string File, string? Kind) import)
+    {
+        var modifier = import.Kind == null ? "" : import.Kind + " ";
+        Line($"import {modifier}\"{Escape(import.File)}\";");
+    }
+
     private void WriteMessage(ProtoMessage message, string? scope, string opening)
     {
-        var outer = _scope;
-        _scope = scope = ProtoTypes.Within(scope, message.Name);
-        Block(opening, () =>
-        {
-            Section(Sorted(message.Reserved), ranges => Line($"reserved {RangesOf(ranges)};"));
-            Section(Sorted(message.Options), WriteOption);
-            Section(Sorted(message.Fields.Where(field => field.Group == null)), field => WriteField(field, scope));
-            var oneOfs = message.OneOfs.Where(oneOf => !IsNormalized || oneOf.Fields.Count > 0);
-            Section(
-                (IsNormalized ? oneOfs.OrderBy(oneOf => oneOf.Fields.Min(field => field.Number)) : oneOfs).ToList(),
-                oneOf => Block($"oneof {oneOf.Name} {{", () =>
-                {
-                    Section(Sorted(oneOf.Options), WriteOption);
-                    Section(Sorted(oneOf.Fields), field => WriteField(field, scope));
-                }));
-            Section(Sorted(message.Fields.Where(field => field.Group != null)), field => WriteField(field, scope));
-            Section(message.Extensions, extension => Line($"extensions {RangesOf(extension.Ranges)}{OptionsOf(extension.Options)};"));
-            Section(Grouped(message.Extends, scope), extend => WriteExtend(extend, scope));
-            WriteTypes(message, scope);
-        });
-        _scope = outer;
+        var outerScope = _scope;
+        _scope = ProtoTypes.Within(scope, message.Name);
+        Block(opening, () => WriteMessageBody(message, _scope));
+        _scope = outerScope;
     }
+
+    private void WriteMessageBody(ProtoMessage message, string scope)
+    {
+        var ordinaryFields = message.Fields.Where(field => field.Group == null);
+        var groupFields = message.Fields.Where(field => field.Group != null);
+
+        Section(ArrangeReserved(message.Reserved), WriteReserved);
+        Section(Sorted(message.Options), WriteOption);
+        WriteFields(ordinaryFields, scope);
+        Section(ArrangeOneOfs(message.OneOfs), oneOf => WriteOneOf(oneOf, scope));
+        WriteFields(groupFields, scope);
+        Section(
+            message.Extensions,
+            extension => Line($"extensions {RangesOf(extension.Ranges)}{OptionsOf(extension.Options)};"));
+        Section(Grouped(message.Extends, scope), extend => WriteExtend(extend, scope));
+        WriteTypes(message, scope);
+    }
+
+    private void WriteReserved(IReadOnlyList<ProtoRange> ranges) => Line($"reserved {RangesOf(ranges)};");
+
+    private void WriteOneOf(ProtoOneOf oneOf, string scope) => Block($"oneof {oneOf.Name} {{", () =>
+    {
+        Section(Sorted(oneOf.Options), WriteOption);
+        WriteFields(oneOf.Fields, scope);
+    });
 
     /// <summary>Messages are never sorted, because data identifies its message by index.</summary>
     private void WriteTypes(ProtoMessage owner, string? scope)
@@ -88,24 +104,21 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     private void WriteEnum(ProtoEnum type) => Block($"enum {type.Name} {{", () =>
     {
         _text.Append('\n');
-        foreach (var ranges in Sorted(type.Reserved))
-        {
-            Line($"reserved {RangesOf(ranges)};");
-        }
-
+        ArrangeReserved(type.Reserved).ForEach(WriteReserved);
         Sorted(type.Options).ForEach(WriteOption);
-        var constants = IsNormalized
-            ? type.Constants.OrderBy(constant => constant.Number).ThenBy(constant => constant.Name, StringComparer.Ordinal)
-            : type.Constants.AsEnumerable();
-        foreach (var constant in constants)
+        foreach (var constant in ArrangeConstants(type.Constants))
         {
             Line($"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{OptionsOf(constant.Options)};");
         }
     });
 
+    private void WriteFields(IEnumerable<ProtoField> fields, string? scope) =>
+        Section(Sorted(fields), field => WriteField(field, scope));
+
     private void WriteField(ProtoField field, string? scope)
     {
-        var label = field.Label == null || (IsNormalized && field.KeyType != null) ? "" : field.Label + " ";
+        var isNormalizedMap = IsNormalized && field.KeyType != null;
+        var label = field.Label == null || isNormalizedMap ? "" : field.Label + " ";
         var number = field.Number.ToString(CultureInfo.InvariantCulture);
         if (field.Group != null)
         {
@@ -114,94 +127,217 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         }
 
         var type = FullName(field.Type, scope);
-        Line($"{label}{(field.KeyType == null ? type : $"map<{field.KeyType}, {type}>")} {field.Name} = {number}{OptionsOf(field.Options)};");
+        if (field.KeyType != null)
+        {
+            type = $"map<{field.KeyType}, {type}>";
+        }
+
+        Line($"{label}{type} {field.Name} = {number}{OptionsOf(field.Options)};");
     }
 
-    private List<ProtoExtend> Grouped(List<ProtoExtend> extends, string? scope) => !IsNormalized ? extends
-        : [.. extends.GroupBy(extend => FullName(extend.Type, scope))
-            .Select(group => new ProtoExtend(group.Key, [.. group.SelectMany(extend => extend.Fields)]))];
-
-    private void WriteExtend(ProtoExtend extend, string? scope) => Block($"extend {FullName(extend.Type, scope)} {{", () =>
-        Section(Sorted(extend.Fields), field => WriteField(field, scope)));
+    private void WriteExtend(ProtoExtend extend, string? scope) =>
+        Block($"extend {FullName(extend.Type, scope)} {{", () => WriteFields(extend.Fields, scope));
 
     private void WriteService(ProtoService service, string? scope) => Block($"service {service.Name} {{", () =>
     {
         Section(Sorted(service.Options), WriteOption);
-        Section(service.Rpcs, rpc =>
-        {
-            var request = (rpc.RequestStreams ? "stream " : "") + FullName(rpc.Request, scope);
-            var response = (rpc.ResponseStreams ? "stream " : "") + FullName(rpc.Response, scope);
-            var opening = $"rpc {rpc.Name} ({request}) returns ({response})";
-            if (rpc.Options.Count == 0)
-            {
-                Line(opening + ";");
-                return;
-            }
-
-            Line(opening + " {");
-            _depth++;
-            Sorted(rpc.Options).ForEach(WriteOption);
-            _depth--;
-            Line("};");
-        });
+        Section(service.Rpcs, rpc => WriteRpc(rpc, scope));
     });
+
+    private void WriteRpc(ProtoRpc rpc, string? scope)
+    {
+        var request = FormatRpcType(rpc.Request, rpc.RequestStreams, scope);
+        var response = FormatRpcType(rpc.Response, rpc.ResponseStreams, scope);
+        var opening = $"rpc {rpc.Name} ({request}) returns ({response})";
+        if (rpc.Options.Count == 0)
+        {
+            Line(opening + ";");
+            return;
+        }
+
+        Line(opening + " {");
+        _depth++;
+        Sorted(rpc.Options).ForEach(WriteOption);
+        _depth--;
+        Line("};");
+    }
 
     private void WriteOption(ProtoOption option) => Line($"option {TextOf(option)};");
 
-    private string FullName(string type, string? scope) =>
-        types != null && !ProtoTypes.Scalars.Contains(type) && types.Find(type, scope) is { } found ? "." + found.FullName : type;
-
-    private string OptionsOf(IReadOnlyList<ProtoOption> options) => options.Count switch
+    private string FormatRpcType(string type, bool isStream, string? scope)
     {
-        0 => "",
-        _ => Sorted(options) is [var only] ? $" [{TextOf(only)}]" : " " + List("[", Sorted(options), TextOf, "]"),
-    };
+        var name = FullName(type, scope);
+        return isStream ? "stream " + name : name;
+    }
 
-    private string TextOf(ProtoOption option) => $"{option.Name} = {(option.Value.Items is [var only] ? $"[{TextOf(only)}]" : TextOf(option.Value))}";
+    private string FullName(string type, string? scope)
+    {
+        if (types != null && !ProtoTypes.Scalars.Contains(type) && types.Find(type, scope) is { } resolved)
+        {
+            return "." + resolved.FullName;
+        }
+
+        return type;
+    }
+
+    private string OptionsOf(IReadOnlyList<ProtoOption> options)
+    {
+        if (options.Count == 0)
+        {
+            return "";
+        }
+
+        var arranged = Sorted(options);
+        if (arranged is [var option])
+        {
+            return $" [{TextOf(option)}]";
+        }
+
+        return " " + List("[", arranged, TextOf, "]");
+    }
+
+    private string TextOf(ProtoOption option)
+    {
+        if (option.Value.Items is [var item])
+        {
+            return $"{option.Name} = [{TextOf(item)}]";
+        }
+
+        return $"{option.Name} = {TextOf(option.Value)}";
+    }
 
     private string TextOf(ProtoValue value) => value switch
     {
         { Text: { } text } => $"\"{Escape(text)}\"",
-        { Members: { } members } => List(
-            "{",
-            IsNormalized
-                ? [.. members.Where(member => member.Value.Items is not { Count: 0 }).OrderBy(member => member.Name, StringComparer.Ordinal)]
-                : members,
-            member =>
-                $"{(IsNormalized && member.Name is ['[', .. var name, ']'] ? $"[{FullNameOfOption(name)}]" : member.Name)}: {TextOf(member.Value)}",
-            "}"),
-        { Items: [var only] } when IsNormalized => TextOf(only),
+        { Members: { } members } => List("{", ArrangeMembers(members), FormatMember, "}"),
+        { Items: [var item] } when IsNormalized => TextOf(item),
         { Items: { } items } => List("[", items, TextOf, "]"),
-        _ => IsNormalized ? ProtoOptions.WordOf(value.Word!) : value.Word!,
+        _ when IsNormalized => ProtoOptions.WordOf(value.Word!),
+        _ => value.Word!,
     };
 
-    private string List<T>(string opening, IReadOnlyList<T> items, Func<T, string> textOf, string closing)
+    private string FormatMember((string Name, ProtoValue Value) member)
     {
-        _depth++;
-        var indent = new string(' ', 2 * _depth);
-        var lines = string.Join(",\n", items.Select(item => indent + textOf(item)));
-        _depth--;
-        return $"{opening}\n{lines}{(items.Count > 0 ? "\n" : "")}{new string(' ', 2 * _depth)}{closing}";
+        var name = member.Name;
+        if (IsNormalized && name is ['[', .. var extension, ']'])
+        {
+            name = $"[{FullNameOfOption(extension)}]";
+        }
+
+        return $"{name}: {TextOf(member.Value)}";
     }
 
-    private string RangesOf(IReadOnlyList<ProtoRange> ranges) => string.Join(", ", ranges.Select(range => range switch
+    private string List<T>(string opening, IReadOnlyList<T> items, Func<T, string> formatItem, string closing)
     {
-        { Name: { } name } => $"\"{Escape(name)}\"",
-        _ when range.From == range.To && (IsNormalized || !range.IsWrittenOut) => range.From.ToString(CultureInfo.InvariantCulture),
-        _ => string.Create(
-            CultureInfo.InvariantCulture,
-            $"{range.From} to {(range.To == ProtoRange.MaxNumber ? "max" : range.To.ToString(CultureInfo.InvariantCulture))}"),
-    }));
+        _depth++;
+        var itemIndent = new string(' ', IndentWidth * _depth);
+        var lines = string.Join(",\n", items.Select(item => itemIndent + formatItem(item)));
+        _depth--;
+        var lastLineBreak = items.Count > 0 ? "\n" : "";
+        var closingIndent = new string(' ', IndentWidth * _depth);
+        return $"{opening}\n{lines}{lastLineBreak}{closingIndent}{closing}";
+    }
+
+    private string RangesOf(IReadOnlyList<ProtoRange> ranges) => string.Join(", ", ranges.Select(FormatRange));
+
+    private string FormatRange(ProtoRange range)
+    {
+        if (range.Name != null)
+        {
+            return $"\"{Escape(range.Name)}\"";
+        }
+
+        var first = range.From.ToString(CultureInfo.InvariantCulture);
+        var keepsRangeForm = range.IsWrittenOut && !IsNormalized;
+        if (range.From == range.To && !keepsRangeForm)
+        {
+            return first;
+        }
+
+        var last = range.To == ProtoRange.MaxNumber ? "max" : range.To.ToString(CultureInfo.InvariantCulture);
+        return $"{first} to {last}";
+    }
+
+    private List<(string File, string? Kind)> ArrangeImports(ProtoFile file)
+    {
+        var publicLast = file.Imports.OrderBy(import => import.Kind == "public");
+        if (!IsNormalized)
+        {
+            return [.. publicLast];
+        }
+
+        return [.. publicLast.ThenBy(import => import.File, StringComparer.Ordinal).Distinct()];
+    }
+
+    private List<ProtoOneOf> ArrangeOneOfs(List<ProtoOneOf> oneOfs)
+    {
+        if (!IsNormalized)
+        {
+            return oneOfs;
+        }
+
+        return oneOfs
+            .Where(oneOf => oneOf.Fields.Count > 0)
+            .OrderBy(oneOf => oneOf.Fields.Min(field => field.Number))
+            .ToList();
+    }
+
+    private IEnumerable<ProtoConstant> ArrangeConstants(IEnumerable<ProtoConstant> constants)
+    {
+        if (!IsNormalized)
+        {
+            return constants;
+        }
+
+        return constants.OrderBy(constant => constant.Number).ThenBy(constant => constant.Name, StringComparer.Ordinal);
+    }
+
+    private List<ProtoExtend> Grouped(List<ProtoExtend> extends, string? scope)
+    {
+        if (!IsNormalized)
+        {
+            return extends;
+        }
+
+        return extends
+            .GroupBy(extend => FullName(extend.Type, scope))
+            .Select(group => new ProtoExtend(group.Key, [.. group.SelectMany(extend => extend.Fields)]))
+            .ToList();
+    }
+
+    private IReadOnlyList<(string Name, ProtoValue Value)> ArrangeMembers(
+        IReadOnlyList<(string Name, ProtoValue Value)> members)
+    {
+        if (!IsNormalized)
+        {
+            return members;
+        }
+
+        return members
+            .Where(member => member.Value.Items is not { Count: 0 })
+            .OrderBy(member => member.Name, StringComparer.Ordinal)
+            .ToList();
+    }
 
     private List<ProtoOption> Sorted(IReadOnlyList<ProtoOption> options) =>
         IsNormalized ? ProtoOptions.Normalize(options, FullNameOfOption) : [.. options];
 
     private List<ProtoField> Sorted(IEnumerable<ProtoField> fields) => IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
 
-    private List<IReadOnlyList<ProtoRange>> Sorted(IReadOnlyList<IReadOnlyList<ProtoRange>> reserved) => !IsNormalized ? [.. reserved]
-        : [.. reserved.SelectMany(ranges => ranges)
-            .OrderBy(range => range.Name != null).ThenBy(range => range.From).ThenBy(range => range.Name, StringComparer.Ordinal)
-            .Select(range => (IReadOnlyList<ProtoRange>)[range])];
+    /// <summary>Normalized text has one statement for each range, and numbers before names.</summary>
+    private List<IReadOnlyList<ProtoRange>> ArrangeReserved(IReadOnlyList<IReadOnlyList<ProtoRange>> reserved)
+    {
+        if (!IsNormalized)
+        {
+            return [.. reserved];
+        }
+
+        var sortedRanges = reserved.SelectMany(ranges => ranges)
+            .OrderBy(range => range.Name != null)
+            .ThenBy(range => range.From)
+            .ThenBy(range => range.Name, StringComparer.Ordinal);
+        return [.. sortedRanges.Select(range => (IReadOnlyList<ProtoRange>)[range])];
+    }
 
     /// <summary>Writes a blank line and then the parts, if there are any.</summary>
     private void Section<T>(IReadOnlyList<T> parts, Action<T> write)
@@ -217,44 +353,63 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     }
 
     /// <summary>In nested messages, blank lines are indented too, one level less than the lines around them.</summary>
-    private void BlankLine() => _text.Append(' ', _text.Length > 0 && _text[^1] == '\n' ? 2 * Math.Max(0, _depth - 1) : 0).Append('\n');
+    private void BlankLine()
+    {
+        var isAtLineStart = _text.Length > 0 && _text[^1] == '\n';
+        if (isAtLineStart)
+        {
+            _text.Append(' ', IndentWidth * Math.Max(0, _depth - 1));
+        }
+
+        _text.Append('\n');
+    }
 
     /// <summary>Writes no line break after the opening brace: the blank line that begins the first section ends that line.</summary>
     private void Block(string opening, Action writeContent)
     {
-        _text.Append(' ', 2 * _depth++).Append(opening);
+        _text.Append(' ', IndentWidth * _depth).Append(opening);
+        _depth++;
         var start = _text.Length;
         writeContent();
         _depth--;
         if (_text.Length > start)
         {
-            _text.Append(' ', 2 * _depth);
+            _text.Append(' ', IndentWidth * _depth);
         }
 
         _text.Append("}\n");
     }
 
-    private void Line(string text) => _text.Append(' ', 2 * _depth).Append(text).Append('\n');
+    private void Line(string text) => _text.Append(' ', IndentWidth * _depth).Append(text).Append('\n');
 
     private static string Escape(string text)
     {
         var escaped = new StringBuilder(text.Length);
         foreach (var c in text)
         {
-            _ = c switch
+            if (FindEscapeSequence(c) is { } sequence)
             {
-                '\a' => escaped.Append("\\a"),
-                '\b' => escaped.Append("\\b"),
-                '\f' => escaped.Append("\\f"),
-                '\n' => escaped.Append("\\n"),
-                '\r' => escaped.Append("\\r"),
-                '\t' => escaped.Append("\\t"),
-                '\v' => escaped.Append("\\v"),
-                '\\' or '\'' or '"' => escaped.Append('\\').Append(c),
-                _ => escaped.Append(c),
-            };
+                escaped.Append(sequence);
+            }
+            else
+            {
+                escaped.Append(c);
+            }
         }
 
         return escaped.ToString();
     }
+
+    private static string? FindEscapeSequence(char c) => c switch
+    {
+        '\a' => "\\a",
+        '\b' => "\\b",
+        '\f' => "\\f",
+        '\n' => "\\n",
+        '\r' => "\\r",
+        '\t' => "\\t",
+        '\v' => "\\v",
+        '\\' or '\'' or '"' => $"\\{c}",
+        _ => null,
+    };
 }

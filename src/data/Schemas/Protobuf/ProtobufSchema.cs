@@ -17,8 +17,8 @@ internal sealed class ProtobufSchema : ParsedSchema
         _shapes = new ProtoShapes(types);
         CanonicalText = ProtoWriter.Write(file);
         _normalizedText = new Lazy<string>(() => ProtoWriter.Write(file, types));
-        var first = file.Content.Messages.FirstOrDefault()?.Name ?? file.Content.Enums.FirstOrDefault()?.Name;
-        Name = first == null ? null : ProtoTypes.Within(file.Package, first);
+        var firstTypeName = file.Content.Messages.FirstOrDefault()?.Name ?? file.Content.Enums.FirstOrDefault()?.Name;
+        Name = firstTypeName == null ? null : ProtoTypes.Within(file.Package, firstTypeName);
     }
 
     public ProtoShapes Shapes => _shapes;
@@ -80,7 +80,8 @@ internal sealed class ProtobufSchema : ParsedSchema
     private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
     {
         var name = ((ProtobufSchema)writer).ShapeOf(messageIndexes).Name;
-        return new ProtoJsonReader(_shapes, _shapes.Find(name) ?? throw new FormatException($"The schema has no message '{name}'."));
+        var shape = _shapes.Find(name) ?? throw new FormatException($"The schema has no message '{name}'.");
+        return new ProtoJsonReader(_shapes, shape);
     }
 
     /// <exception cref="FormatException">The file has no such message.</exception>
@@ -99,25 +100,28 @@ internal sealed class ProtobufSchema : ParsedSchema
     /// <returns>Null if the file has no message with that name.</returns>
     public IReadOnlyList<int>? IndexesOf(string name)
     {
-        var around = _file.Content;
+        var enclosing = _file.Content;
         var scope = _file.Package;
         var indexes = new List<int>();
         while (scope != name)
         {
-            var index = around.Messages.FindIndex(message =>
-                $"{name}.".StartsWith($"{ProtoTypes.Within(scope, message.Name)}.", StringComparison.Ordinal));
+            var index = enclosing.Messages.FindIndex(
+                message => IsSameOrNested(name, ProtoTypes.Within(scope, message.Name)));
             if (index < 0)
             {
                 return null;
             }
 
             indexes.Add(index);
-            around = around.Messages[index];
-            scope = ProtoTypes.Within(scope, around.Name);
+            enclosing = enclosing.Messages[index];
+            scope = ProtoTypes.Within(scope, enclosing.Name);
         }
 
         return indexes.Count > 0 ? indexes : null;
     }
+
+    private static bool IsSameOrNested(string name, string outerName) =>
+        $"{name}.".StartsWith($"{outerName}.", StringComparison.Ordinal);
 
     private ProtoMessage? MessageAt(IReadOnlyList<int>? messageIndexes)
     {
@@ -143,8 +147,8 @@ internal sealed class ProtobufSchema : ParsedSchema
 
     private protected override IReadOnlyList<string> FindProblems(ParsedSchema writer, ReadingCheck check)
     {
-        var other = (ProtobufSchema)writer;
-        return new ProtoComparison(_file, _types, other._file, other._types, check).FindProblems();
+        var writerSchema = (ProtobufSchema)writer;
+        return new ProtoComparison(_file, _types, writerSchema._file, writerSchema._types, check).FindProblems();
     }
 
     private static ProtoFile ParseFile(string text) => ProtoDescriptors.TryRead(text) ?? ProtoParser.Parse(text);

@@ -1,4 +1,4 @@
 namespace Milena.Schemas;
 
-/// <summary>A condition in CEL that stands at a record or a field in the text of a schema.</summary>
+/// <summary>A CEL condition that the text of a schema attaches to a record or a field.</summary>
 internal sealed record FieldRule(string? Name, string? Doc, string? Expr);
