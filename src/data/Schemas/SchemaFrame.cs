@@ -7,9 +7,15 @@ namespace Milena.Schemas;
 /// Identifies the schema of a record's key or value: the registry's id or the schema's GUID, and for Protobuf the message in the file.
 /// </summary>
 /// <remarks>
-/// Bytes: 0 and the id as a big-endian i32, or 1 and the GUID in the order of its text. For Protobuf, the path to the message follows as zig-zag
-/// varints: the number of steps, then each step's index among the messages of its level. The first message of a file is a single 0. An id is
-/// written before the data. A GUID is written into a header, and the data then has no prefix. Source: the documentation of Confluent's
+/// <code>
+/// Bytes     Field            Content
+/// 1         magic byte       0 before an id, 1 before a GUID
+/// 4 or 16   id or GUID       a big-endian i32, or the GUID in the order of its text
+/// varint    index count      Protobuf only: the number of steps on the path to the message
+/// varints   message indexes  Protobuf only: each step's index among the messages of its level
+/// </code>
+/// Varints are zigzag-encoded. The path to the first message of a file is a single 0. An id is written before the data.
+/// A GUID is written into a header, and the data then has no prefix. Source: the documentation of Confluent's
 /// serializers, "Wire format".
 /// </remarks>
 /// <param name="Id">Null if the frame has a GUID.</param>
@@ -23,6 +29,11 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     /// <summary>The record header that identifies the value's schema.</summary>
     public const string ValueHeader = "__value_schema_id";
 
+    private const byte IdMagicByte = 0;
+    private const byte GuidMagicByte = 1;
+    private const int IdFrameBytes = 5;
+    private const int GuidFrameBytes = 17;
+    private const int MaxVarintBytes = 5;
     private const int MaxMessageIndexes = 100;
 
     /// <summary>A frame that names the schema by its id. The indexes are for Protobuf only.</summary>
@@ -38,20 +49,24 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     {
         frame = null;
         length = 0;
-        if (bytes is [0, _, _, _, _, ..])
+        if (bytes.Length >= IdFrameBytes && bytes[0] == IdMagicByte)
         {
             frame = OfId(BinaryPrimitives.ReadInt32BigEndian(bytes[1..]));
-            length = 5;
+            length = IdFrameBytes;
         }
-        else if (bytes.Length >= 17 && bytes[0] == 1)
+        else if (bytes.Length >= GuidFrameBytes && bytes[0] == GuidMagicByte)
         {
-            frame = OfGuid(new Guid(bytes.Slice(1, 16), bigEndian: true));
-            length = 17;
+            frame = OfGuid(new Guid(bytes[1..GuidFrameBytes], bigEndian: true));
+            length = GuidFrameBytes;
+        }
+        else
+        {
+            return false;
         }
 
-        if (frame == null || format != SchemaFormat.Protobuf)
+        if (format != SchemaFormat.Protobuf)
         {
-            return frame != null;
+            return true;
         }
 
         if (!TryReadIndexes(bytes, ref length, out var indexes))
@@ -68,18 +83,19 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     /// <summary>Writes the frame's bytes, which stand before the data or in a header.</summary>
     public void Write(IBufferWriter<byte> to)
     {
-        var span = to.GetSpan(17);
+        var span = to.GetSpan(GuidFrameBytes);
         if (Guid is { } guid)
         {
-            span[0] = 1;
+            span[0] = GuidMagicByte;
             guid.TryWriteBytes(span[1..], bigEndian: true, out _);
-            to.Advance(17);
+            to.Advance(GuidFrameBytes);
         }
         else
         {
-            span[0] = 0;
-            BinaryPrimitives.WriteInt32BigEndian(span[1..], Id ?? throw new InvalidOperationException("The frame has neither an id nor a GUID."));
-            to.Advance(5);
+            var id = Id ?? throw new InvalidOperationException("The frame has neither an id nor a GUID.");
+            span[0] = IdMagicByte;
+            BinaryPrimitives.WriteInt32BigEndian(span[1..], id);
+            to.Advance(IdFrameBytes);
         }
 
         if (MessageIndexes is [0])
@@ -96,10 +112,10 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
         }
     }
 
-    private static bool TryReadIndexes(ReadOnlySpan<byte> bytes, ref int at, out IReadOnlyList<int> indexes)
+    private static bool TryReadIndexes(ReadOnlySpan<byte> bytes, ref int position, out IReadOnlyList<int> indexes)
     {
         indexes = [0];
-        if (!TryReadVarint(bytes, ref at, out var count) || count is < 0 or > MaxMessageIndexes)
+        if (!TryReadVarint(bytes, ref position, out var count) || count is < 0 or > MaxMessageIndexes)
         {
             return false;
         }
@@ -109,29 +125,29 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
             return true;
         }
 
-        var read = new int[count];
+        var values = new int[count];
         for (var i = 0; i < count; i++)
         {
-            if (!TryReadVarint(bytes, ref at, out read[i]) || read[i] < 0)
+            if (!TryReadVarint(bytes, ref position, out values[i]) || values[i] < 0)
             {
                 return false;
             }
         }
 
-        indexes = read;
+        indexes = values;
         return true;
     }
 
-    private static bool TryReadVarint(ReadOnlySpan<byte> bytes, ref int at, out int value)
+    private static bool TryReadVarint(ReadOnlySpan<byte> bytes, ref int position, out int value)
     {
-        uint raw = 0;
-        for (var shift = 0; shift < 35 && at < bytes.Length; shift += 7)
+        uint zigzag = 0;
+        for (var shift = 0; shift < 7 * MaxVarintBytes && position < bytes.Length; shift += 7)
         {
-            var next = bytes[at++];
-            raw |= (uint)(next & 0x7F) << shift;
+            var next = bytes[position++];
+            zigzag |= (uint)(next & 0x7F) << shift;
             if (next < 0x80)
             {
-                value = (int)(raw >> 1) ^ -(int)(raw & 1);
+                value = (int)(zigzag >> 1) ^ -(int)(zigzag & 1);
                 return true;
             }
         }
@@ -142,15 +158,15 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
 
     private static void WriteVarint(IBufferWriter<byte> to, int value)
     {
-        var raw = (uint)((value << 1) ^ (value >> 31));
-        var span = to.GetSpan(5);
+        var zigzag = (uint)((value << 1) ^ (value >> 31));
+        var span = to.GetSpan(MaxVarintBytes);
         var length = 0;
-        for (; raw >= 0x80; raw >>= 7)
+        for (; zigzag >= 0x80; zigzag >>= 7)
         {
-            span[length++] = (byte)(raw | 0x80);
+            span[length++] = (byte)(zigzag | 0x80);
         }
 
-        span[length++] = (byte)raw;
+        span[length++] = (byte)zigzag;
         to.Advance(length);
     }
 }

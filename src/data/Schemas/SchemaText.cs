@@ -2,7 +2,7 @@ using Milena.TextFiles;
 
 namespace Milena.Schemas;
 
-/// <summary>The text of a schema as it comes from files and requests, and what bounds the work with it.</summary>
+/// <summary>Decodes the text of a schema from files and requests, and defines the limits on its size and depth.</summary>
 public static class SchemaText
 {
     /// <summary>Four times what a Kafka record holds by default, so that no stored schema is longer.</summary>
@@ -17,10 +17,10 @@ public static class SchemaText
     /// <exception cref="InvalidSchemaException">The bytes are no text.</exception>
     public static string Decode(ReadOnlySpan<byte> file)
     {
-        var text = TextFile.DecodeUnicode(file, null, out var line);
-        if (line is not null)
+        var text = TextFile.DecodeUnicode(file, null, out var invalidLine);
+        if (invalidLine is not null)
         {
-            throw new InvalidSchemaException($"Line {line} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
+            throw new InvalidSchemaException($"Line {invalidLine} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
         }
 
         return text;

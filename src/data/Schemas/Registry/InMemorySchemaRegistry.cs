@@ -30,20 +30,33 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> FindAsync(
-        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => Respond(() =>
-        Same(schema, Parse(schema), normalize).FirstOrDefault(registeredSchema => registeredSchema.Subject == subject)
-            ?? throw new RegistryException(
-                VersionsOf(subject).Count == 0 ? UnknownSubject : UnknownSchema, $"The subject '{subject}' does not have this schema."));
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+        Respond(() => LookUpSchema(subject, schema, normalize));
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> RegisterAsync(
-        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => Respond(() =>
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+        Respond(() => RegisterSchema(subject, schema, normalize));
+
+    private RegisteredSchema LookUpSchema(string subject, SchemaDefinition schema, bool normalize)
+    {
+        var equalSchemas = Same(schema, Parse(schema), normalize);
+        if (equalSchemas.FirstOrDefault(registered => registered.Subject == subject) is { } existing)
+        {
+            return existing;
+        }
+
+        var errorCode = VersionsOf(subject).Count == 0 ? UnknownSubject : UnknownSchema;
+        throw new RegistryException(errorCode, $"The subject '{subject}' does not have this schema.");
+    }
+
+    private RegisteredSchema RegisterSchema(string subject, SchemaDefinition schema, bool normalize)
     {
         var parsed = Parse(schema);
-        var same = Same(schema, parsed, normalize).ToList();
-        if (same.Find(registeredSchema => registeredSchema.Subject == subject) is { } known)
+        var equalSchemas = Same(schema, parsed, normalize).ToList();
+        if (equalSchemas.Find(registered => registered.Subject == subject) is { } existing)
         {
-            return known;
+            return existing;
         }
 
         var versions = VersionsOf(subject);
@@ -54,19 +67,21 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
 
         // Equal schemas have one id, whatever their subjects.
-        var (id, guid) = same is [var other, ..] ? (other.Id, other.Guid) : (_entries.Count + 1, Guid.NewGuid());
+        var equalSchema = equalSchemas.FirstOrDefault();
+        var id = equalSchema?.Id ?? (_entries.Count + 1);
+        var guid = equalSchema?.Guid ?? Guid.NewGuid();
         var added = new RegisteredSchema(id, guid, subject, versions.Count + 1, parsed);
         _entries.Add(new Entry(added, schema));
         return added;
-    });
+    }
 
-    private ValueTask<RegisteredSchema> Respond(Func<RegisteredSchema> find)
+    private ValueTask<RegisteredSchema> Respond(Func<RegisteredSchema> operation)
     {
         lock (_lock)
         {
             try
             {
-                return new(find());
+                return new(operation());
             }
             catch (RegistryException e)
             {
@@ -75,11 +90,11 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
     }
 
-    private RegisteredSchema Find(Func<RegisteredSchema, bool> isWanted, string otherwise)
+    private RegisteredSchema Find(Func<RegisteredSchema, bool> predicate, string notFoundMessage)
     {
-        if (_entries.Select(entry => entry.Registered).FirstOrDefault(isWanted) is not { } found)
+        if (_entries.Select(entry => entry.Registered).FirstOrDefault(predicate) is not { } found)
         {
-            throw new RegistryException(UnknownSchema, otherwise);
+            throw new RegistryException(UnknownSchema, notFoundMessage);
         }
 
         return found with { Subject = null, Version = null };
@@ -101,9 +116,11 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
     private IEnumerable<RegisteredSchema> Same(SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
         from entry in _entries
         where entry.Definition.Format == schema.Format && entry.Definition.References.SequenceEqual(schema.References)
-        let other = entry.Registered.Schema
-        where normalize ? other.NormalizedText == parsed.NormalizedText : other.CanonicalText == parsed.CanonicalText
+        where GetComparedText(entry.Registered.Schema, normalize) == GetComparedText(parsed, normalize)
         select entry.Registered;
+
+    private static string GetComparedText(ParsedSchema schema, bool normalize) =>
+        normalize ? schema.NormalizedText : schema.CanonicalText;
 
     private ParsedSchema Parse(SchemaDefinition schema)
     {
@@ -117,12 +134,17 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
     }
 
-    private List<ReferencedSchema> Resolve(SchemaDefinition schema) =>
-    [
-        .. from reference in schema.References
-           let referenced = VersionOf(reference.Subject, reference.Version).Definition
-           select new ReferencedSchema(reference.Name, referenced.Text, Resolve(referenced)),
-    ];
+    private List<ReferencedSchema> Resolve(SchemaDefinition schema)
+    {
+        var resolved = new List<ReferencedSchema>();
+        foreach (var reference in schema.References)
+        {
+            var definition = VersionOf(reference.Subject, reference.Version).Definition;
+            resolved.Add(new ReferencedSchema(reference.Name, definition.Text, Resolve(definition)));
+        }
+
+        return resolved;
+    }
 
     private sealed record Entry(RegisteredSchema Registered, SchemaDefinition Definition);
 }

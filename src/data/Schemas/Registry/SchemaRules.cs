@@ -109,13 +109,33 @@ public sealed class SchemaRules
         _patterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
 
     /// <summary>Finds out whether another version would write in clear what these rules encrypt in their own schema.</summary>
-    /// <remarks>A search in the texts serves all three formats. It notices a derived schema, and not a tag that only some fields have lost.</remarks>
+    /// <remarks>
+    /// Searches the schemas' texts, which works for all three formats. It detects a schema without the tag, such as one
+    /// derived from a type, but not a tag that only some fields have lost.
+    /// </remarks>
     /// <returns>What the other version lacks, such as "has no rule that encrypts"; null for nothing.</returns>
-    public string? FindLostEncryption(ParsedSchema own, SchemaRules? otherRules, ParsedSchema other) => !Encrypts ? null
-        : otherRules is not { Encrypts: true } ? "has no rule that encrypts"
-        : Encrypting.SelectMany(rule => rule.Tags).FirstOrDefault(tag => HasTag(own, tag) && !otherRules.HasTag(other, tag)) is { } lost
-            ? $"has no field with the tag '{lost}'"
-        : null;
+    public string? FindLostEncryption(ParsedSchema own, SchemaRules? otherRules, ParsedSchema other)
+    {
+        if (!Encrypts)
+        {
+            return null;
+        }
+
+        if (otherRules is not { Encrypts: true })
+        {
+            return "has no rule that encrypts";
+        }
+
+        foreach (var tag in Encrypting.SelectMany(rule => rule.Tags))
+        {
+            if (HasTag(own, tag) && !otherRules.HasTag(other, tag))
+            {
+                return $"has no field with the tag '{tag}'";
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Reads the rules from the JSON that registries store.</summary>
     /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
@@ -126,64 +146,121 @@ public sealed class SchemaRules
             return null;
         }
 
-        var rules = new SchemaRules(set, metadata is { ValueKind: JsonValueKind.Object } about ? about : default);
-        return rules.DomainRules.Count + rules.MigrationRules.Count + rules.EncodingRules.Count > 0 ? rules : null;
+        var metadataObject = metadata is { ValueKind: JsonValueKind.Object } json ? json : default;
+        var rules = new SchemaRules(set, metadataObject);
+        var ruleCount = rules.DomainRules.Count + rules.MigrationRules.Count + rules.EncodingRules.Count;
+        return ruleCount > 0 ? rules : null;
     }
 
     /// <summary>Reads only the tags and properties; null if there is no metadata.</summary>
     internal static SchemaRules? OfMetadata(JsonElement? metadata) =>
-        metadata is { ValueKind: JsonValueKind.Object } about ? new(default, about) : null;
+        metadata is { ValueKind: JsonValueKind.Object } json ? new(default, json) : null;
 
-    /// <summary>Whether the schema has the tag, or all names of a path to which the metadata gives it.</summary>
-    private bool HasTag(ParsedSchema schema, string tag) =>
-        schema.Mentions($"\"{tag}\"")
-        || Tags.Any(path => path.Value.Contains(tag) && path.Key.Split(PathMarks).All(name => name.All(char.IsAsciiDigit) || schema.Mentions(name)));
+    /// <summary>Whether the schema's text has the tag, or the metadata tags a path whose names the text has.</summary>
+    private bool HasTag(ParsedSchema schema, string tag)
+    {
+        if (schema.Mentions($"\"{tag}\""))
+        {
+            return true;
+        }
+
+        var taggedPaths = Tags.Where(entry => entry.Value.Contains(tag)).Select(entry => entry.Key);
+        return taggedPaths.Any(path => HasAllNamesOfPath(schema, path));
+    }
+
+    private static bool HasAllNamesOfPath(ParsedSchema schema, string path)
+    {
+        var names = path.Split(PathMarks).Where(segment => !segment.All(char.IsAsciiDigit));
+        return names.All(schema.Mentions);
+    }
 
     /// <summary>In a path, <c>*</c> matches any text without a dot, and <c>**</c> matches any text.</summary>
-    private static Regex PatternOf(string path) => new(
-        $@"\A{Regex.Escape(path.Replace("**.*", "**", StringComparison.Ordinal))
+    private static Regex PatternOf(string path)
+    {
+        var escaped = Regex.Escape(path.Replace("**.*", "**", StringComparison.Ordinal));
+        var pattern = escaped
             .Replace(@"\*\*", ".*", StringComparison.Ordinal)
             .Replace(@"\*", "[^.]*", StringComparison.Ordinal)
-            .Replace(@"\?", "[^.]", StringComparison.Ordinal)}\z",
-        RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+            .Replace(@"\?", "[^.]", StringComparison.Ordinal);
+        return new Regex($@"\A{pattern}\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+    }
 
-    private static List<SchemaRule> RulesOf(JsonElement set, string list, RuleMode usual) =>
-        set.ValueKind == JsonValueKind.Object && set.TryGetProperty(list, out var rules) && rules.ValueKind == JsonValueKind.Array
-            ? [.. rules.EnumerateArray().Where(rule => rule.ValueKind == JsonValueKind.Object)
-                .Select(rule => RuleOf(rule, usual)).Where(rule => !rule.Disabled)]
-            : [];
-
-    private static SchemaRule RuleOf(JsonElement rule, RuleMode usual)
+    private static List<SchemaRule> RulesOf(JsonElement ruleSet, string listName, RuleMode defaultMode)
     {
-        var kind = TextOf(rule, "kind") ?? nameof(RuleKind.Transform);
-        var mode = TextOf(rule, "mode") ?? usual.ToString();
+        if (!TryGetMember(ruleSet, listName, JsonValueKind.Array, out var rules))
+        {
+            return [];
+        }
+
+        return rules.EnumerateArray()
+            .Where(rule => rule.ValueKind == JsonValueKind.Object)
+            .Select(rule => RuleOf(rule, defaultMode))
+            .Where(rule => !rule.Disabled)
+            .ToList();
+    }
+
+    private static SchemaRule RuleOf(JsonElement rule, RuleMode defaultMode)
+    {
+        var kindName = TextOf(rule, "kind") ?? nameof(RuleKind.Transform);
+        if (!Enum.TryParse<RuleKind>(kindName, ignoreCase: true, out var kind))
+        {
+            kind = RuleKind.Condition;
+        }
+
+        var modeName = TextOf(rule, "mode") ?? defaultMode.ToString();
+        if (!Enum.TryParse<RuleMode>(modeName, ignoreCase: true, out var mode))
+        {
+            mode = defaultMode;
+        }
+
+        // Compare the names, because parsing also accepts numbers and lists.
+        string? problem = null;
+        if (!kind.ToString().Equals(kindName, StringComparison.OrdinalIgnoreCase))
+        {
+            problem = $"There is no kind of rules '{kindName}'.";
+        }
+        else if (!mode.ToString().Equals(modeName, StringComparison.OrdinalIgnoreCase))
+        {
+            problem = $"There is no mode of rules '{modeName}'.";
+        }
+
+        var tags = rule.TryGetProperty("tags", out var tagsJson) ? TextsOf(tagsJson) : [];
         return new SchemaRule(
             TextOf(rule, "name") ?? "",
             TextOf(rule, "doc"),
-            Enum.TryParse<RuleKind>(kind, ignoreCase: true, out var knownKind) ? knownKind : RuleKind.Condition,
-            Enum.TryParse<RuleMode>(mode, ignoreCase: true, out var knownMode) ? knownMode : usual,
+            kind,
+            mode,
             TextOf(rule, "type")?.ToUpperInvariant() ?? "",
-            rule.TryGetProperty("tags", out var tags) ? TextsOf(tags) : [],
+            tags,
             MembersOf(rule, "params").ToDictionary(member => member.Name, member => member.Value.ToString()),
             TextOf(rule, "expr"),
             TextOf(rule, "onSuccess"),
             TextOf(rule, "onFailure"),
-            rule.TryGetProperty("disabled", out var disabled) && disabled.ValueKind == JsonValueKind.True)
+            Disabled: TryGetMember(rule, "disabled", JsonValueKind.True, out _))
         {
-            Problem = !knownKind.ToString().Equals(kind, StringComparison.OrdinalIgnoreCase) ? $"There is no kind of rules '{kind}'."
-                : !knownMode.ToString().Equals(mode, StringComparison.OrdinalIgnoreCase) ? $"There is no mode of rules '{mode}'."
-                : null,
+            Problem = problem,
         };
     }
 
-    private static IEnumerable<JsonProperty> MembersOf(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object
-            ? value.EnumerateObject().DistinctBy(member => member.Name)
-            : [];
+    private static IEnumerable<JsonProperty> MembersOf(JsonElement json, string name)
+    {
+        if (!TryGetMember(json, name, JsonValueKind.Object, out var value))
+        {
+            return [];
+        }
+
+        return value.EnumerateObject().DistinctBy(member => member.Name);
+    }
 
     private static IReadOnlyList<string> TextsOf(JsonElement json) =>
         json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray().Select(element => element.ToString())] : [];
 
     private static string? TextOf(JsonElement json, string name) =>
-        json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+        TryGetMember(json, name, JsonValueKind.String, out var value) ? value.GetString() : null;
+
+    private static bool TryGetMember(JsonElement json, string name, JsonValueKind kind, out JsonElement value)
+    {
+        value = default;
+        return json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out value) && value.ValueKind == kind;
+    }
 }

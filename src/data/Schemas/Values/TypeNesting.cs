@@ -12,20 +12,25 @@ internal sealed class TypeNesting<TPart, TType>(TypeRules rules)
     /// <exception cref="FormatException">The part contains itself, or is nested too deeply.</exception>
     public TType Find(TPart part, string name, Func<TType> make)
     {
-        if (_known.TryGetValue(part, out var known))
+        if (_known.TryGetValue(part, out var cached))
         {
-            return known;
+            return cached;
         }
 
-        if (_around.Count == rules.MaxDepth || !_around.Add(part))
+        if (_around.Contains(part))
         {
-            throw new FormatException(_around.Contains(part)
-                ? $"The type {name} holds itself, and {rules.User} has no such types."
-                : $"The schema's types are nested more than {rules.MaxDepth} levels deep.");
+            throw new FormatException($"The type {name} holds itself, and {rules.User} has no such types.");
         }
 
-        known = make();
+        if (_around.Count == rules.MaxDepth)
+        {
+            throw new FormatException($"The schema's types are nested more than {rules.MaxDepth} levels deep.");
+        }
+
+        _around.Add(part);
+        var type = make();
         _around.Remove(part);
-        return _known[part] = known;
+        _known[part] = type;
+        return type;
     }
 }

@@ -11,8 +11,8 @@ internal abstract class ValueCodec(DataType type)
     /// <exception cref="FormatException">The form has no types for the schema.</exception>
     public static ValueCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, ValueForm form) => schema switch
     {
-        AvroSchema avro => new OfAvro(avro.Type, form),
-        ProtobufSchema file => new OfProtobuf(new ProtoPlans(file, form.Rules).Of(file.ShapeOf(messageIndexes).Name), form),
+        AvroSchema avro => new AvroCodec(avro.Type, form),
+        ProtobufSchema file => CreateProtobufCodec(file, messageIndexes, form),
         _ => throw new ArgumentException($"There is no such codec for {schema.Format}.", nameof(schema)),
     };
 
@@ -22,7 +22,14 @@ internal abstract class ValueCodec(DataType type)
     /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
     public abstract object? Read(ReadOnlySpan<byte> data);
 
-    private sealed class OfAvro(AvroType schema, ValueForm form) : ValueCodec(new AvroTypes(form).Of(schema))
+    private static ProtobufCodec CreateProtobufCodec(ProtobufSchema file, IReadOnlyList<int> messageIndexes, ValueForm form)
+    {
+        var messageName = file.ShapeOf(messageIndexes).Name;
+        var plan = new ProtoPlans(file, form.Rules).Of(messageName);
+        return new ProtobufCodec(plan, form);
+    }
+
+    private sealed class AvroCodec(AvroType schema, ValueForm form) : ValueCodec(new AvroTypes(form).Of(schema))
     {
         public override void Write(object? value, IBufferWriter<byte> destination)
         {
@@ -34,7 +41,7 @@ internal abstract class ValueCodec(DataType type)
         public override object? Read(ReadOnlySpan<byte> data) => AvroValueReader.ReadAll(data, schema, Type, form);
     }
 
-    private sealed class OfProtobuf(ProtoMessagePlan message, ValueForm form) : ValueCodec(message.Type)
+    private sealed class ProtobufCodec(ProtoMessagePlan message, ValueForm form) : ValueCodec(message.Type)
     {
         private readonly ProtoValueReader _reader = new(form);
 
@@ -42,7 +49,8 @@ internal abstract class ValueCodec(DataType type)
         {
             if (value is null || !form.IsStruct(value))
             {
-                throw new FormatException($"Protobuf has messages only, and this is {(value is null ? "null" : form.Describe(value))}.");
+                var description = value is null ? "null" : form.Describe(value);
+                throw new FormatException($"Protobuf has messages only, and this is {description}.");
             }
 
             using var encoder = new ProtoEncoder();

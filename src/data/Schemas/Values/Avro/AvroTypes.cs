@@ -11,16 +11,24 @@ internal sealed class AvroTypes(ValueForm form)
     /// <exception cref="FormatException">The form has no such type.</exception>
     public DataType Of(AvroType type) => type.Parts switch
     {
-        [var first, var second] when first.Kind == AvroKind.Null || second.Kind == AvroKind.Null =>
-            Of(first.Kind == AvroKind.Null ? second : first).Optional(),
+        [{ Kind: AvroKind.Null }, var valueType] => Of(valueType).Optional(),
+        [var valueType, { Kind: AvroKind.Null }] => Of(valueType).Optional(),
         [var only] when type.Kind == AvroKind.Union && !_rules.IsConnect => Of(only),
         _ => _nesting.Find(type, type.BranchName, () => WithMetaData(type, Make(type))),
     };
 
-    private static bool IsMapEntry(AvroType type) =>
-        type.Kind == AvroKind.Record && type.Fields.Count == 2 && type.FindField(AvroNames.Key) >= 0 && type.FindField(AvroNames.Value) >= 0
-            && (type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space }
-                || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry);
+    private static bool IsMapEntry(AvroType type)
+    {
+        if (type.Kind != AvroKind.Record || type.Fields.Count != 2)
+        {
+            return false;
+        }
+
+        var hasKeyAndValue = type.FindField(AvroNames.Key) >= 0 && type.FindField(AvroNames.Value) >= 0;
+        var isMarkedAsEntry = type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space }
+            || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry;
+        return hasKeyAndValue && isMarkedAsEntry;
+    }
 
     private DataType Make(AvroType type) => type.Kind switch
     {
@@ -55,34 +63,57 @@ internal sealed class AvroTypes(ValueForm form)
         (AvroKind.Long, _) => DataKind.Int64,
         (_, AvroNames.DateType or ConnectNames.Date) => DataKind.Date,
         (_, AvroNames.TimeMillis or ConnectNames.Time) => DataKind.Time,
-        _ when _rules.IsConnect && type.TextOf(AvroNames.ConnectType) is { } name and ("int8" or "int16") =>
-            name == "int8" ? DataKind.Int8 : DataKind.Int16,
+        _ when _rules.IsConnect && type.TextOf(AvroNames.ConnectType) == "int8" => DataKind.Int8,
+        _ when _rules.IsConnect && type.TextOf(AvroNames.ConnectType) == "int16" => DataKind.Int16,
         _ => DataKind.Int32,
     };
 
-    /// <summary>A decimal whose scale is negative or exceeds its precision has no logical type. Only its Connect name identifies it.</summary>
     private DataType OfBytes(AvroType type)
     {
-        var name = ConnectNameOf(type);
-        var scale = name is not (null or ConnectNames.Decimal) ? null
-            : type.LogicalType == AvroNames.DecimalType ? type.NumberOf(AvroNames.Scale) ?? 0
-            : name is null ? null
-            : int.TryParse(
-                type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)?.TextOf(ConnectNames.Scale),
-                CultureInfo.InvariantCulture,
-                out var given)
-                ? (int?)given
-                : throw new FormatException($"A decimal of the schema has no parameter '{ConnectNames.Scale}'.");
-        return scale is null
-            ? new DataType(DataKind.Bytes)
-            : new DataType(DataKind.Decimal) { Scale = scale.Value, Precision = type.NumberOf(AvroNames.Precision) ?? DataType.DefaultPrecision };
+        if (FindDecimalScale(type) is not { } scale)
+        {
+            return new DataType(DataKind.Bytes);
+        }
+
+        var precision = type.NumberOf(AvroNames.Precision) ?? DataType.DefaultPrecision;
+        return new DataType(DataKind.Decimal) { Scale = scale, Precision = precision };
     }
 
-    private static DataType OfEnum(AvroType type) => new(DataKind.String)
+    /// <returns>Null if the type is not a decimal.</returns>
+    private int? FindDecimalScale(AvroType type)
     {
-        Name = type.Name!.Full,
-        Parameters = type.Symbols.Select(symbol => ($"{AvroNames.Enum}.{symbol}", symbol)).Prepend((AvroNames.Enum, type.Name.Full)).ToDictionary(),
-    };
+        var connectName = ConnectNameOf(type);
+        if (type.LogicalType == AvroNames.DecimalType && connectName is null or ConnectNames.Decimal)
+        {
+            return type.NumberOf(AvroNames.Scale) ?? 0;
+        }
+
+        // A decimal whose scale is negative or exceeds its precision has no logical type. Only its Connect name
+        // identifies it.
+        if (connectName != ConnectNames.Decimal)
+        {
+            return null;
+        }
+
+        var scaleText = type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)?.TextOf(ConnectNames.Scale);
+        if (!int.TryParse(scaleText, CultureInfo.InvariantCulture, out var scale))
+        {
+            throw new FormatException($"A decimal of the schema has no parameter '{ConnectNames.Scale}'.");
+        }
+
+        return scale;
+    }
+
+    private static DataType OfEnum(AvroType type)
+    {
+        var parameters = new Dictionary<string, string> { [AvroNames.Enum] = type.Name!.Full };
+        foreach (var symbol in type.Symbols)
+        {
+            parameters.Add($"{AvroNames.Enum}.{symbol}", symbol);
+        }
+
+        return new DataType(DataKind.String) { Name = type.Name.Full, Parameters = parameters };
+    }
 
     private DataType OfRecord(AvroType record)
     {
@@ -98,9 +129,13 @@ internal sealed class AvroTypes(ValueForm form)
     private DataType OfField(AvroField field)
     {
         var type = Of(field.Type);
-        return field.Default is null or { Kind: JsonKind.Null } || (_rules.KeepsNulls && type.IsOptional)
-            ? type
-            : type with { Default = () => AvroValueReader.ReadAll(field.DefaultData, field.Type, type, form) };
+        var ignoresDefault = _rules.KeepsNulls && type.IsOptional;
+        if (field.Default is null or { Kind: JsonKind.Null } || ignoresDefault)
+        {
+            return type;
+        }
+
+        return type with { Default = () => AvroValueReader.ReadAll(field.DefaultData, field.Type, type, form) };
     }
 
     private DataType OfUnion(AvroType union) => new(DataKind.Choice)
@@ -111,30 +146,37 @@ internal sealed class AvroTypes(ValueForm form)
             .Select(branch => new DataField(NameOf(branch), Of(branch).Optional()))],
     };
 
-    private string NameOf(AvroType branch) => branch.Name is null || _rules.UsesFullNames || (branch.Kind == AvroKind.Fixed && _rules.IsConnect)
-        ? branch.BranchName
-        : branch.Name.Name;
-
-    private static DataType WithMetaData(AvroType type, DataType made)
+    private string NameOf(AvroType branch)
     {
-        var parameters = new Dictionary<string, string>(made.Parameters);
-        if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters) is { Kind: JsonKind.Object } given)
+        var isConnectFixed = branch.Kind == AvroKind.Fixed && _rules.IsConnect;
+        if (branch.Name is null || _rules.UsesFullNames || isConnectFixed)
         {
-            foreach (var (name, value) in given.Members)
+            return branch.BranchName;
+        }
+
+        return branch.Name.Name;
+    }
+
+    private static DataType WithMetaData(AvroType type, DataType dataType)
+    {
+        var parameters = new Dictionary<string, string>(dataType.Parameters);
+        if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters) is { Kind: JsonKind.Object } declaredParameters)
+        {
+            foreach (var (name, value) in declaredParameters.Members)
             {
                 parameters[name] = value.Text;
             }
         }
-        else if (made.Precision != DataType.DefaultPrecision)
+        else if (dataType.Precision != DataType.DefaultPrecision)
         {
-            parameters[ConnectNames.Precision] = made.Precision.ToString(CultureInfo.InvariantCulture);
+            parameters[ConnectNames.Precision] = dataType.Precision.ToString(CultureInfo.InvariantCulture);
         }
 
-        return made with
+        return dataType with
         {
-            Name = type.TextOf(AvroNames.ConnectName) ?? made.Name,
+            Name = type.TextOf(AvroNames.ConnectName) ?? dataType.Name,
             Version = type.NumberOf(AvroNames.ConnectVersion),
-            Doc = type.TextOf(AvroNames.ConnectDoc) ?? made.Doc,
+            Doc = type.TextOf(AvroNames.ConnectDoc) ?? dataType.Doc,
             Parameters = parameters,
         };
     }

@@ -82,13 +82,14 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
     {
         var number = value switch
         {
-            long whole => whole,
-            int whole => whole,
-            short whole => whole,
-            sbyte whole => whole,
+            long integer => integer,
+            int integer => integer,
+            short integer => integer,
+            sbyte integer => integer,
             _ => FindTime(schema, type, value),
         };
-        return schema.Kind == AvroKind.Long || number == (int?)number ? number : null;
+        var overflowsInt = schema.Kind != AvroKind.Long && number is < int.MinValue or > int.MaxValue;
+        return overflowsInt ? null : number;
     }
 
     private readonly long? FindTime(AvroType schema, DataType type, object value)
@@ -98,19 +99,48 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             return null;
         }
 
-        var unit = AvroLogicalText.UnitOf(schema);
-        var own = schema.LogicalType == AvroNames.DateType ? DataKind.Date : AvroLogicalText.IsTimeOfDay(schema) ? DataKind.Time : DataKind.Timestamp;
-        if (unit == 0 || kind != own || kind == DataKind.Date)
+        var nanosecondsPerUnit = AvroLogicalText.UnitOf(schema);
+        if (nanosecondsPerUnit == 0)
         {
-            return unit == 0 || kind == own ? number : null;
+            // The schema has a plain number, which gets the days or milliseconds unchanged.
+            return number;
         }
 
-        var units = ((Int128)number * (NanosecondsPerMillisecond / unit)) + (ticks * TimeSpan.NanosecondsPerTick / unit);
+        if (kind != GetTimeKind(schema))
+        {
+            return null;
+        }
+
+        if (kind == DataKind.Date)
+        {
+            return number;
+        }
+
+        var unitsPerMillisecond = NanosecondsPerMillisecond / nanosecondsPerUnit;
+        var unitsBelowMillisecond = ticks * TimeSpan.NanosecondsPerTick / nanosecondsPerUnit;
+        var units = ((Int128)number * unitsPerMillisecond) + unitsBelowMillisecond;
         return units == (long)units ? (long)units : null;
     }
 
-    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value) =>
-        type.Kind == DataKind.Decimal && form.FindUnscaled(value, type.Scale) is { } unscaled ? schema.BytesOf(unscaled) : value as byte[];
+    private static DataKind GetTimeKind(AvroType schema)
+    {
+        if (schema.LogicalType == AvroNames.DateType)
+        {
+            return DataKind.Date;
+        }
+
+        return AvroLogicalText.IsTimeOfDay(schema) ? DataKind.Time : DataKind.Timestamp;
+    }
+
+    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value)
+    {
+        if (type.Kind == DataKind.Decimal && form.FindUnscaled(value, type.Scale) is { } unscaled)
+        {
+            return schema.BytesOf(unscaled);
+        }
+
+        return value as byte[];
+    }
 
     private void WriteBranch(AvroType union, DataType type, object? value)
     {
@@ -120,40 +150,66 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             value = chosen;
         }
 
-        var (branch, inner) = value is null ? (union.FindBranch("null"), type)
-            : type.Kind != DataKind.Choice ? (union.Parts[0].Kind == AvroKind.Null ? 1 : 0, type)
-            : FindAlternative(union, type, name, value);
+        var (branch, branchType) = ChooseBranch(union, type, name, value);
         if (branch < 0)
         {
-            throw new FormatException(value is null ? "A value is missing." : $"No branch of the union takes {form.Describe(value)}.");
+            var problem = value is null ? "A value is missing." : $"No branch of the union takes {form.Describe(value)}.";
+            throw new FormatException(problem);
         }
 
         _to.WriteBranch(branch);
-        Write(union.Parts[branch], inner, value);
+        Write(union.Parts[branch], branchType, value);
+    }
+
+    private readonly (int Branch, DataType Type) ChooseBranch(AvroType union, DataType type, string? name, object? value)
+    {
+        if (value is null)
+        {
+            return (union.FindBranch("null"), type);
+        }
+
+        if (type.Kind == DataKind.Choice)
+        {
+            return FindAlternative(union, type, name, value);
+        }
+
+        // A union that is not a choice has only one branch besides null.
+        var valueBranch = union.Parts[0].Kind == AvroKind.Null ? 1 : 0;
+        return (valueBranch, type);
     }
 
     /// <summary>The branch with this name, or else the first that can hold the value.</summary>
     private readonly (int Branch, DataType Type) FindAlternative(AvroType union, DataType choice, string? name, object value)
     {
-        var found = (Branch: -1, Type: choice);
-        for (int i = 0, position = 0; i < union.Parts.Count; i++)
+        var firstMatch = (Branch: -1, Type: choice);
+        var fieldIndex = 0;
+        for (var i = 0; i < union.Parts.Count; i++)
         {
-            if (union.Parts[i] is not { Kind: not AvroKind.Null } branch)
+            var branch = union.Parts[i];
+            if (branch.Kind == AvroKind.Null)
             {
+                // The choice has no field for null.
                 continue;
             }
 
-            var field = choice.Fields[position++];
-            if (name is not null && (name == field.Name || name == branch.BranchName || name == branch.Name?.Name))
+            var field = choice.Fields[fieldIndex];
+            fieldIndex++;
+            if (name is not null && IsNameOfBranch(name, field, branch))
             {
                 return (i, field.Type);
             }
 
-            found = found.Branch < 0 && CanHold(branch, field.Type, value) ? (i, field.Type) : found;
+            if (firstMatch.Branch < 0 && CanHold(branch, field.Type, value))
+            {
+                firstMatch = (i, field.Type);
+            }
         }
 
-        return found;
+        return firstMatch;
     }
+
+    private static bool IsNameOfBranch(string name, DataField field, AvroType branch) =>
+        name == field.Name || name == branch.BranchName || name == branch.Name?.Name;
 
     private readonly bool CanHold(AvroType schema, DataType type, object value) => schema.Kind switch
     {
@@ -164,12 +220,19 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         AvroKind.Double => value is float or double,
         AvroKind.String => value is string,
         AvroKind.Enum => value is string text && schema.HasSymbol(text),
-        AvroKind.Bytes or AvroKind.Fixed => value is byte[] bytes
-            ? schema.Kind == AvroKind.Bytes || bytes.Length == schema.Size
-            : type.Kind == DataKind.Decimal && form.IsDecimal(value),
-        AvroKind.Record => form.IsStruct(value) && (form.NameOf(value) ?? schema.BranchName) == schema.BranchName,
-        _ => type.Kind == DataKind.Map ? value is IReadOnlyDictionary<object, object?> : value is IReadOnlyList<object?>,
+        AvroKind.Bytes when value is byte[] => true,
+        AvroKind.Fixed when value is byte[] bytes => bytes.Length == schema.Size,
+        AvroKind.Bytes or AvroKind.Fixed => type.Kind == DataKind.Decimal && form.IsDecimal(value),
+        AvroKind.Record => form.IsStruct(value) && HasMatchingOrNoName(value, schema),
+        _ when type.Kind == DataKind.Map => value is IReadOnlyDictionary<object, object?>,
+        _ => value is IReadOnlyList<object?>,
     };
+
+    private readonly bool HasMatchingOrNoName(object value, AvroType record)
+    {
+        var name = form.NameOf(value);
+        return name is null || name == record.BranchName;
+    }
 
     /// <param name="schema">A map, or an array of records with a key and a value.</param>
     private void WriteMap(AvroType schema, DataType type, IReadOnlyDictionary<object, object?> map)
@@ -179,15 +242,29 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         {
             if (schema.Kind == AvroKind.Map)
             {
-                _to.WriteString(key as string ?? throw new FormatException($"Avro's maps have strings for keys, and this is {form.Describe(key)}."));
+                if (key is not string keyText)
+                {
+                    throw new FormatException($"Avro's maps have strings for keys, and this is {form.Describe(key)}.");
+                }
+
+                _to.WriteString(keyText);
                 Write(schema.Parts[0], type.Item!, value);
                 continue;
             }
 
-            for (var i = 0; i < 2; i++)
+            // The entry's record may have the key and the value in either order.
+            var entryFields = schema.Parts[0].Fields;
+            for (var i = 0; i < entryFields.Count; i++)
             {
-                var field = schema.Parts[0].Fields[i];
-                Write(field.Type, field.Name == AvroNames.Key ? type.Key! : type.Item!, field.Name == AvroNames.Key ? key : value);
+                var field = entryFields[i];
+                if (field.Name == AvroNames.Key)
+                {
+                    Write(field.Type, type.Key!, key);
+                }
+                else
+                {
+                    Write(field.Type, type.Item!, value);
+                }
             }
         }
 
@@ -206,9 +283,13 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             var field = record.Fields[i];
             if (!form.TryGetField(type, value, i, out var content))
             {
-                _to.WriteFixed(field.Default is null
-                    ? throw new FormatException($"The registered schema needs the field '{field.Name}', which the value does not have.")
-                    : field.DefaultData);
+                if (field.Default is null)
+                {
+                    throw new FormatException(
+                        $"The registered schema needs the field '{field.Name}', which the value does not have.");
+                }
+
+                _to.WriteFixed(field.DefaultData);
                 continue;
             }
 

@@ -10,6 +10,8 @@ namespace Milena.Schemas;
 /// </remarks>
 internal sealed class JsonSchemaTypes(TypeRules rules)
 {
+    private const int MaxQuotedLength = 200;
+
     private static readonly DataType Text = new(DataKind.String);
     private static readonly JsonElement Null = JsonSerializer.SerializeToElement<object?>(null);
 
@@ -21,127 +23,202 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     /// <summary>Reads a default from its JSON; null if types have no defaults.</summary>
     public Func<DataType, JsonElement, object?>? ReadDefault { get; init; }
 
-    /// <exception cref="FormatException">The user has no such type.</exception>
+    /// <exception cref="FormatException">Connect or SQL has no type for the schema.</exception>
     public DataType Of(JsonSchemaNode node) => Find(node) ?? throw NoType(node);
 
     private static int? NumberOf(string? text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static int? NumberOf(JsonData schema, string keyword) => schema[keyword] is { Kind: JsonKind.Number } json ? NumberOf(json.Text) : null;
 
-    private static string Short(string text) => text.Length > 200 ? $"{text[..200]}…" : text;
+    private static string Short(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
     private FormatException NoType(JsonSchemaNode node) =>
         new($"{rules.User} has no type for the JSON Schema {Short(JsonSchema.TextOf(node.Json))}.");
 
     /// <returns>Null for a type that SQL does not have.</returns>
-    private DataType? Find(JsonSchemaNode node) =>
-        _nesting.Find(node, node.Json.TextOf("title") ?? "of the schema", () => Make(node)) ?? (rules.IsConnect ? throw NoType(node) : null);
+    private DataType? Find(JsonSchemaNode node)
+    {
+        var type = _nesting.Find(node, node.Json.TextOf("title") ?? "of the schema", () => Make(node));
+        if (type is null && rules.IsConnect)
+        {
+            throw NoType(node);
+        }
+
+        return type;
+    }
 
     private DataType? Make(JsonSchemaNode node)
     {
-        var mark = node.Json.TextOf(JsonSchemaNames.Type);
+        var connectType = node.Json.TextOf(JsonSchemaNames.Type);
         return node.Kind switch
         {
             JsonSchemaKind.Boolean => Annotate(node, new(DataKind.Boolean)),
-            JsonSchemaKind.String => Annotate(node, mark == JsonSchemaNames.Bytes ? new(DataKind.Bytes) : Text),
-            JsonSchemaKind.Number => Annotate(node, OfNumber(node, mark)),
+            JsonSchemaKind.String when connectType == JsonSchemaNames.Bytes => Annotate(node, new(DataKind.Bytes)),
+            JsonSchemaKind.String => Annotate(node, Text),
+            JsonSchemaKind.Number => Annotate(node, OfNumber(node, connectType)),
             JsonSchemaKind.Enum or JsonSchemaKind.Const => Annotate(node, OfValues(node.Json["enum"]?.Items ?? [node.Json["const"]!])),
-            JsonSchemaKind.Array => Annotate(node, OfArray(node, mark)),
-            JsonSchemaKind.Object => Annotate(node, OfObject(node, mark)),
+            JsonSchemaKind.Array => Annotate(node, OfArray(node, connectType)),
+            JsonSchemaKind.Object => Annotate(node, OfObject(node, connectType)),
             JsonSchemaKind.AllOf => OfAll(node),
             JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => OfAlternatives(node),
             _ => null,
         };
     }
 
-    /// <summary>A logical type of Connect is its underlying type, which <see cref="Annotate"/> gives the name.</summary>
-    private DataType OfNumber(JsonSchemaNode node, string? mark) => (rules.IsConnect ? null : node.Json.TextOf("title"), mark) switch
+    /// <summary>For Connect, a logical type maps to its underlying type, which <see cref="Annotate"/> then names.</summary>
+    private DataType OfNumber(JsonSchemaNode node, string? connectType)
     {
-        (ConnectNames.Decimal, _) => new(DataKind.Decimal)
+        if (!rules.IsConnect && FindLogicalType(node.Json) is { } logicalType)
         {
-            Precision = DataType.PrecisionOf(NumberOf(node.Json[JsonSchemaNames.Parameters]?.TextOf(ConnectNames.Precision))),
-            Scale = NumberOf(node.Json[JsonSchemaNames.Parameters]?.TextOf(ConnectNames.Scale)) ?? 0,
-        },
-        (ConnectNames.Date, _) => new(DataKind.Date),
-        (ConnectNames.Time, _) => new(DataKind.Time),
-        (ConnectNames.Timestamp, _) => new(DataKind.Timestamp),
-        (_, "int8" or "int16" or "int32" or "int64" or "float32" or "float64") => new(Enum.Parse<DataKind>(mark, ignoreCase: true)),
-        (_, JsonSchemaNames.Bytes) when rules.IsConnect => new(DataKind.Bytes),
-        _ => new(node.IsInteger ? DataKind.Int64 : DataKind.Float64),
+            return logicalType;
+        }
+
+        var kind = connectType switch
+        {
+            "int8" or "int16" or "int32" or "int64" or "float32" or "float64" =>
+                Enum.Parse<DataKind>(connectType, ignoreCase: true),
+            JsonSchemaNames.Bytes when rules.IsConnect => DataKind.Bytes,
+            _ when node.IsInteger => DataKind.Int64,
+            _ => DataKind.Float64,
+        };
+        return new DataType(kind);
+    }
+
+    private static DataType? FindLogicalType(JsonData schema) => schema.TextOf("title") switch
+    {
+        ConnectNames.Decimal => CreateDecimalType(schema[JsonSchemaNames.Parameters]),
+        ConnectNames.Date => new(DataKind.Date),
+        ConnectNames.Time => new(DataKind.Time),
+        ConnectNames.Timestamp => new(DataKind.Timestamp),
+        _ => null,
     };
 
-    private static DataType? OfValues(IReadOnlyList<JsonData> allowed)
+    private static DataType CreateDecimalType(JsonData? parameters) => new(DataKind.Decimal)
     {
-        var known = allowed.Where(value => value.Kind != JsonKind.Null).ToList();
-        var type = known.Select(value => value.Kind).Distinct().ToList() switch
+        Precision = DataType.PrecisionOf(NumberOf(parameters?.TextOf(ConnectNames.Precision))),
+        Scale = NumberOf(parameters?.TextOf(ConnectNames.Scale)) ?? 0,
+    };
+
+    private static DataType? OfValues(IReadOnlyList<JsonData> values)
+    {
+        var nonNullValues = values.Where(value => value.Kind != JsonKind.Null).ToList();
+        var kinds = nonNullValues.Select(value => value.Kind).Distinct().ToList();
+        var type = kinds switch
         {
-            [JsonKind.Text] => Text with
-            {
-                Parameters = known.Select(value => KeyValuePair.Create($"{JsonSchemaNames.Enum}.{value.Text}", value.Text))
-                    .Prepend(KeyValuePair.Create(JsonSchemaNames.Enum, "")).DistinctBy(pair => pair.Key).ToDictionary(),
-            },
-            [JsonKind.Number] =>
-                new(known.All(value => long.TryParse(value.Text, CultureInfo.InvariantCulture, out _)) ? DataKind.Int64 : DataKind.Float64),
+            [JsonKind.Text] => CreateStringEnumType(nonNullValues),
+            [JsonKind.Number] when nonNullValues.All(IsInt64) => new(DataKind.Int64),
+            [JsonKind.Number] => new(DataKind.Float64),
             [JsonKind.Boolean] => new(DataKind.Boolean),
             _ => null,
         };
-        return known.Count < allowed.Count ? type?.Optional() : type;
+        var allowsNull = nonNullValues.Count < values.Count;
+        return allowsNull ? type?.Optional() : type;
     }
 
-    private DataType? OfArray(JsonSchemaNode node, string? mark)
+    private static bool IsInt64(JsonData number) => long.TryParse(number.Text, CultureInfo.InvariantCulture, out _);
+
+    private static DataType CreateStringEnumType(List<JsonData> values)
+    {
+        var parameters = new Dictionary<string, string> { [JsonSchemaNames.Enum] = "" };
+        foreach (var value in values)
+        {
+            parameters.TryAdd($"{JsonSchemaNames.Enum}.{value.Text}", value.Text);
+        }
+
+        return Text with { Parameters = parameters };
+    }
+
+    private DataType? OfArray(JsonSchemaNode node, string? connectType)
     {
         var items = node.At(node.Json["items"]);
-        if (mark == JsonSchemaNames.Map && items.Json["properties"] is { } pair)
+        if (connectType == JsonSchemaNames.Map && items.Json["properties"] is { } entry)
         {
-            return Find(node.At(pair[JsonSchemaNames.Key])) is { } key && Find(node.At(pair[JsonSchemaNames.Value])) is { } value
-                ? new(DataKind.Map) { Key = rules.IsConnect ? key : key.Optional(), Item = value }
-                : null;
+            if (Find(node.At(entry[JsonSchemaNames.Key])) is not { } key
+                || Find(node.At(entry[JsonSchemaNames.Value])) is not { } value)
+            {
+                return null;
+            }
+
+            var keyType = rules.IsConnect ? key : key.Optional();
+            return new(DataKind.Map) { Key = keyType, Item = value };
         }
 
         return Find(items) is { } item ? new(DataKind.List) { Item = item } : null;
     }
 
     /// <summary>An object with only additional properties is a map, because other serializers write dictionaries that way.</summary>
-    private DataType? OfObject(JsonSchemaNode node, string? mark)
+    private DataType? OfObject(JsonSchemaNode node, string? connectType)
     {
-        var properties = node.Json["properties"]?.Members;
-        if (mark == JsonSchemaNames.Map || (properties is null or { Count: 0 } && node.Json["additionalProperties"]?.Kind == JsonKind.Object))
+        var properties = node.Json["properties"]?.Members ?? [];
+        var additional = node.Json["additionalProperties"];
+        var hasOnlyAdditionalProperties = properties.Count == 0 && additional?.Kind == JsonKind.Object;
+        if (connectType == JsonSchemaNames.Map || hasOnlyAdditionalProperties)
         {
-            return Find(node.At(node.Json["additionalProperties"])) is { } value ? new(DataKind.Map) { Key = Text, Item = value } : null;
+            var valueType = Find(node.At(additional));
+            return valueType is null ? null : new(DataKind.Map) { Key = Text, Item = valueType };
         }
 
         var required = node.Json["required"]?.Items.Select(name => name.Text).ToHashSet() ?? [];
-        var fields = (properties ?? []).Select((pair, place) => (Place: NumberOf(pair.Value, JsonSchemaNames.Index) ?? place, Property: pair))
-            .OrderBy(entry => entry.Place).Select(entry => FindField(entry.Property.Key, node.At(entry.Property.Value)));
-        return new(DataKind.Struct) { Fields = [.. fields.OfType<DataField>()] };
-
-        DataField? FindField(string name, JsonSchemaNode property) => Find(property) is not { } type ? null : new(name, type with
+        var fields = new List<DataField>();
+        foreach (var (name, schema) in SortByConnectIndex(properties))
         {
-            IsOptional = rules.IsConnect
-                ? type.IsOptional || (IsOptionalUnlessRequired && !required.Contains(name))
-                : new JsonValidation(length: 4).IsValid(property.Rule, Null),
-        });
+            var property = node.At(schema);
+            if (Find(property) is { } type)
+            {
+                var isOptional = IsOptionalField(property, type, required.Contains(name));
+                fields.Add(new DataField(name, type with { IsOptional = isOptional }));
+            }
+        }
+
+        return new(DataKind.Struct) { Fields = [.. fields] };
+    }
+
+    /// <summary>A property without <c>connect.index</c> is sorted by its position in the schema.</summary>
+    private static IEnumerable<KeyValuePair<string, JsonData>> SortByConnectIndex(
+        OrderedDictionary<string, JsonData> properties)
+    {
+        return properties.Index()
+            .OrderBy(entry => NumberOf(entry.Item.Value, JsonSchemaNames.Index) ?? entry.Index)
+            .Select(entry => entry.Item);
+    }
+
+    private bool IsOptionalField(JsonSchemaNode property, DataType type, bool isRequired)
+    {
+        if (!rules.IsConnect)
+        {
+            return new JsonValidation("null".Length).IsValid(property.Rule, Null);
+        }
+
+        var canBeOmitted = IsOptionalUnlessRequired && !isRequired;
+        return type.IsOptional || canBeOmitted;
     }
 
     /// <summary>Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.</summary>
     private DataType? OfAll(JsonSchemaNode node)
     {
         var parts = node.Parts.Where(part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();
-        if (parts.Find(part => part.Kind is JsonSchemaKind.Enum) is { } values)
+        if (parts.Find(part => part.Kind is JsonSchemaKind.Enum) is { } enumPart)
         {
-            return Find(values);
+            return Find(enumPart);
         }
 
         var types = parts.Select(Find).OfType<DataType>().ToList();
-        return types.Select(FamilyOf).Distinct().ToList() switch
+        var families = types.Select(GetTypeFamily).Distinct().ToList();
+        if (families.Count != 1)
         {
-            [DataKind.Struct] => types[^1] with { Fields = [.. types.SelectMany(type => type.Fields).DistinctBy(field => field.Name)] },
-            [_] => types[0],
-            _ => null,
-        };
+            return null;
+        }
+
+        if (families[0] != DataKind.Struct)
+        {
+            return types[0];
+        }
+
+        var mergedFields = types.SelectMany(type => type.Fields).DistinctBy(field => field.Name);
+        return types[^1] with { Fields = [.. mergedFields] };
 
         // A choice is a struct for Connect. SQL takes the first of several scalar types.
-        DataKind FamilyOf(DataType type) => type.Kind switch
+        DataKind GetTypeFamily(DataType type) => type.Kind switch
         {
             DataKind.Choice when rules.IsConnect => DataKind.Struct,
             < DataKind.List when !rules.IsConnect => DataKind.String,
@@ -152,12 +229,20 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     private DataType? OfAlternatives(JsonSchemaNode node)
     {
         var types = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null).Select(Find).OfType<DataType>().ToList();
-        var type = types.Count == 1 || (types.Count == 0 && !rules.IsConnect) ? types.FirstOrDefault() : Annotate(node, new(DataKind.Choice)
+        var type = types.Count switch
         {
-            Name = JsonSchemaNames.OneOf,
-            Fields = [.. types.Select((dataType, i) => new DataField($"{JsonSchemaNames.OneOf}.field.{i}", dataType.Optional()))],
-        });
-        return node.Parts.Any(part => part.Kind == JsonSchemaKind.Null) ? type?.Optional() : type;
+            0 when !rules.IsConnect => null,
+            1 => types[0],
+            _ => Annotate(node, CreateChoiceType(types)),
+        };
+        var allowsNull = node.Parts.Any(part => part.Kind == JsonSchemaKind.Null);
+        return allowsNull ? type?.Optional() : type;
+    }
+
+    private static DataType CreateChoiceType(List<DataType> alternatives)
+    {
+        var fields = alternatives.Select((type, i) => new DataField($"{JsonSchemaNames.OneOf}.field.{i}", type.Optional()));
+        return new DataType(DataKind.Choice) { Name = JsonSchemaNames.OneOf, Fields = [.. fields] };
     }
 
     private DataType? Annotate(JsonSchemaNode node, DataType? type)
@@ -168,17 +253,27 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         }
 
         var json = node.Json;
-        var named = type with
+        var parameters = type.Parameters;
+        if (json[JsonSchemaNames.Parameters] is { Kind: JsonKind.Object } declaredParameters)
+        {
+            parameters = declaredParameters.Members.ToDictionary(member => member.Key, member => member.Value.Text);
+        }
+
+        var annotated = type with
         {
             Name = type.Name ?? json.TextOf("title"),
             Version = NumberOf(json, JsonSchemaNames.Version),
             Doc = json.TextOf("description"),
-            Parameters = json[JsonSchemaNames.Parameters] is { Kind: JsonKind.Object } given
-                ? given.Members.ToDictionary(member => member.Key, member => member.Value.Text)
-                : type.Parameters,
+            Parameters = parameters,
         };
-        return json["default"] is { Kind: not JsonKind.Null } otherwise && ReadDefault is { } read
-            ? named with { Default = () => read(named, JsonElement.Parse(JsonSchema.TextOf(otherwise))) }
-            : named;
+        if (json["default"] is not { Kind: not JsonKind.Null } defaultJson || ReadDefault is not { } readDefault)
+        {
+            return annotated;
+        }
+
+        return annotated with
+        {
+            Default = () => readDefault(annotated, JsonElement.Parse(JsonSchema.TextOf(defaultJson))),
+        };
     }
 }

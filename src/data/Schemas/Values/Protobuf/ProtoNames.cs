@@ -38,18 +38,34 @@ internal static class ProtoNames
     private const string Parameters = "params";
 
     /// <summary>Finds a parameter in the options of a field.</summary>
-    public static string? Find(ProtoField field, string parameter) =>
-        field.Options.Where(option => option.Name == MetaOption)
+    public static string? Find(ProtoField field, string parameter)
+    {
+        // Parameters are written as "(option) = { params: … }" or as "(option).params = …".
+        var memberValues = field.Options
+            .Where(option => option.Name == MetaOption)
             .SelectMany(option => option.Value.Members ?? [])
             .Where(member => member.Name == Parameters)
-            .Select(member => member.Value)
-            .Concat(field.Options.Where(option => option.Name == $"{MetaOption}.{Parameters}").Select(option => option.Value))
-            .SelectMany(value => value.Items ?? [value])
-            .FirstOrDefault(value => value.Members?.FirstOrDefault(member => member.Name == "key").Value?.Text == parameter)
-            ?.Members?.FirstOrDefault(member => member.Name == "value").Value?.Text;
+            .Select(member => member.Value);
+        var subfieldValues = field.Options
+            .Where(option => option.Name == $"{MetaOption}.{Parameters}")
+            .Select(option => option.Value);
+        var entries = memberValues.Concat(subfieldValues).SelectMany(value => value.Items ?? [value]);
+        var match = entries.FirstOrDefault(entry => FindMemberText(entry, "key") == parameter);
+        return match is null ? null : FindMemberText(match, "value");
+    }
 
     /// <summary>Formats parameters as field options; empty if there are none.</summary>
-    public static string Write(IReadOnlyCollection<(string Key, string Value)> parameters) => parameters.Count == 0 ? ""
-        : $" [{MetaOption} = {{ {Parameters}: "
-            + $"[{string.Join(", ", parameters.Select(parameter => $"{{ key: \"{parameter.Key}\", value: \"{parameter.Value}\" }}"))}] }}]";
+    public static string Write(IReadOnlyCollection<(string Key, string Value)> parameters)
+    {
+        if (parameters.Count == 0)
+        {
+            return "";
+        }
+
+        var entries = parameters.Select(parameter => $"{{ key: \"{parameter.Key}\", value: \"{parameter.Value}\" }}");
+        return $" [{MetaOption} = {{ {Parameters}: [{string.Join(", ", entries)}] }}]";
+    }
+
+    private static string? FindMemberText(ProtoValue value, string name) =>
+        value.Members?.FirstOrDefault(member => member.Name == name).Value?.Text;
 }

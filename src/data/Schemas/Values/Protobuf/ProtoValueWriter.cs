@@ -20,14 +20,17 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     private object? FindValue(DataType type, ProtoFieldPlan field, object value)
     {
         var isFound = form.TryGetField(type, value, field.Place, out var content);
-        if (field.Member < 0 || (isFound && content is null))
+        var isOneOfMember = field.Member >= 0;
+        var isSetToNull = isFound && content is null;
+        if (!isOneOfMember || isSetToNull)
         {
             return content;
         }
 
         // A struct that has no field for a oneof may have its members as fields of its own.
-        form.TryGetField(type.Fields[field.Place].Type, isFound && form.IsStruct(content!) ? content! : value, field.Member, out content);
-        return content;
+        var holder = isFound && form.IsStruct(content!) ? content! : value;
+        form.TryGetField(type.Fields[field.Place].Type, holder, field.Member, out var memberValue);
+        return memberValue;
     }
 
     private void WriteField(ProtoFieldPlan field, object? value)
@@ -67,7 +70,12 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         if (form.Rules.IsConnect)
         {
             WriteValue(map.Message!.Fields[0], key);
-            WriteValue(map.Message.Fields[1], value ?? throw HoldsNull(map));
+            if (value is null)
+            {
+                throw HoldsNull(map);
+            }
+
+            WriteValue(map.Message.Fields[1], value);
         }
         else
         {
@@ -109,22 +117,25 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     private void WriteValue(ProtoFieldPlan field, object? value)
     {
         to.WriteTag(field.Shape.Number, field.Shape.Wire);
-        switch (field.Shape.Kind, value)
+        if (field.Shape.IsScalar)
         {
-            case ( <= ProtoKind.Enum, _):
-                to.WriteBits(field.Shape.Wire, BitsOf(field, value));
-                break;
-            case (ProtoKind.String, string or null):
+            to.WriteBits(field.Shape.Wire, BitsOf(field, value));
+            return;
+        }
+
+        switch (field.Shape.Kind)
+        {
+            case ProtoKind.String when value is string or null:
                 to.WriteContent(Encoding.UTF8.GetBytes((string?)value ?? ""));
                 break;
-            case (ProtoKind.Bytes, byte[] or null):
+            case ProtoKind.Bytes when value is byte[] or null:
                 to.WriteContent((byte[]?)value);
                 break;
-            case (ProtoKind.Group, _):
+            case ProtoKind.Group:
                 WriteMessage(field, value);
                 to.WriteTag(field.Shape.Number, ProtoWire.EndGroup);
                 break;
-            case (ProtoKind.Message, _):
+            case ProtoKind.Message:
                 var start = to.Begin();
                 WriteMessage(field, value);
                 to.End(start);
@@ -136,28 +147,45 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
 
     private void WriteMessage(ProtoFieldPlan field, object? value)
     {
-        switch (field.Type.Kind, value)
+        if (value is null)
         {
-            case (_, null):
-                break;
-            case (DataKind.Struct, _) when form.IsStruct(value):
-                Write(field.Message!, value);
-                break;
-            case (_, _) when field.IsWrapper:
-                WriteField(field.Message!.Fields[0], value);
-                break;
-            case (DataKind.Decimal, _) when form.FindUnscaled(value, field.Type.Scale) is { } unscaled:
-                to.WriteTag(1, ProtoWire.Length);
-                to.WriteContent(unscaled.ToByteArray(isBigEndian: true));
-                WriteNumber(2, form.Rules.IsConnect ? 0 : field.Type.Precision);
-                WriteNumber(3, field.Type.Scale);
-                break;
-            case (var kind, _) when form.FindTime(field.Type, value, out var number, out var ticks) == kind:
-                WriteTime(field, number, ticks);
-                break;
-            default:
-                throw Wrong(field, value);
+            return;
         }
+
+        var kind = field.Type.Kind;
+        if (kind == DataKind.Struct && form.IsStruct(value))
+        {
+            Write(field.Message!, value);
+        }
+        else if (field.IsWrapper)
+        {
+            WriteField(field.Message!.Fields[0], value);
+        }
+        else if (kind == DataKind.Decimal && form.FindUnscaled(value, field.Type.Scale) is { } unscaled)
+        {
+            WriteDecimal(field.Type, unscaled.ToByteArray(isBigEndian: true));
+        }
+        else if (form.FindTime(field.Type, value, out var number, out var ticks) == kind)
+        {
+            WriteTime(field, number, ticks);
+        }
+        else
+        {
+            throw Wrong(field, value);
+        }
+    }
+
+    /// <summary>Writes confluent.type.Decimal, whose fields are 1: value, 2: precision, 3: scale.</summary>
+    private void WriteDecimal(DataType type, byte[] unscaled)
+    {
+        to.WriteTag(1, ProtoWire.Length);
+        to.WriteContent(unscaled);
+        if (!form.Rules.IsConnect)
+        {
+            WriteNumber(2, type.Precision);
+        }
+
+        WriteNumber(3, type.Scale);
     }
 
     /// <param name="number">Days or milliseconds.</param>
@@ -165,33 +193,57 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     {
         if (field.Type.Kind == DataKind.Date)
         {
-            var date = number + ValueForm.EpochDay is >= 0 and var day && day <= DateOnly.MaxValue.DayNumber
-                ? DateOnly.FromDayNumber((int)day)
-                : throw new FormatException(
-                    $"The day {number} since 1970 is no value of the field '{field.Shape.Name}': Protobuf's dates end with the years 1 and 9999. "
-                    + "Write it as a number, or in Avro.");
-            WriteNumber(1, date.Year);
-            WriteNumber(2, date.Month);
-            WriteNumber(3, date.Day);
+            WriteDate(field, number);
             return;
         }
 
         // The nanoseconds are never negative, even before 1970.
-        var (seconds, rest) = Math.DivRem(number, TimeSpan.MillisecondsPerSecond);
-        (seconds, rest) = rest < 0 ? (seconds - 1, rest + TimeSpan.MillisecondsPerSecond) : (seconds, rest);
-        var nanos = ((rest * TimeSpan.TicksPerMillisecond) + ticks) * TimeSpan.NanosecondsPerTick;
-        ReadOnlySpan<long> parts = field.Type.Kind == DataKind.Time ? [seconds / 3600, seconds / 60 % 60, seconds % 60, nanos] : [seconds, nanos];
-        for (var i = 0; i < parts.Length; i++)
+        var (seconds, milliseconds) = Math.DivRem(number, TimeSpan.MillisecondsPerSecond);
+        if (milliseconds < 0)
         {
-            WriteNumber(i + 1, parts[i]);
+            seconds--;
+            milliseconds += TimeSpan.MillisecondsPerSecond;
+        }
+
+        var nanos = ((milliseconds * TimeSpan.TicksPerMillisecond) + ticks) * TimeSpan.NanosecondsPerTick;
+        if (field.Type.Kind == DataKind.Time)
+        {
+            // The fields of google.type.TimeOfDay: hours, minutes, seconds, nanos.
+            WriteNumber(1, seconds / TimeSpan.SecondsPerHour);
+            WriteNumber(2, seconds / TimeSpan.SecondsPerMinute % TimeSpan.MinutesPerHour);
+            WriteNumber(3, seconds % TimeSpan.SecondsPerMinute);
+            WriteNumber(4, nanos);
+        }
+        else
+        {
+            // The fields of google.protobuf.Timestamp.
+            WriteNumber(1, seconds);
+            WriteNumber(2, nanos);
         }
     }
 
-    private void WriteNumber(int field, long value)
+    /// <summary>Writes google.type.Date.</summary>
+    private void WriteDate(ProtoFieldPlan field, long daysSinceEpoch)
+    {
+        var dayNumber = daysSinceEpoch + ValueForm.EpochDay;
+        if (dayNumber < 0 || dayNumber > DateOnly.MaxValue.DayNumber)
+        {
+            throw new FormatException(
+                $"The day {daysSinceEpoch} since 1970 is no value of the field '{field.Shape.Name}': "
+                + "Protobuf's dates end with the years 1 and 9999. Write it as a number, or in Avro.");
+        }
+
+        var date = DateOnly.FromDayNumber((int)dayNumber);
+        WriteNumber(1, date.Year);
+        WriteNumber(2, date.Month);
+        WriteNumber(3, date.Day);
+    }
+
+    private void WriteNumber(int fieldNumber, long value)
     {
         if (value != 0)
         {
-            to.WriteTag(field, ProtoWire.Varint);
+            to.WriteTag(fieldNumber, ProtoWire.Varint);
             to.WriteVarint((ulong)value);
         }
     }
@@ -218,18 +270,31 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             case (ProtoKind.Enum, string name)
                 when field.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
                 return (ulong)(long)constant;
-            case ( < ProtoKind.Bool and not (ProtoKind.Double or ProtoKind.Float), long or int or short or sbyte):
-                var whole = Convert.ToInt64(value, CultureInfo.InvariantCulture);
-                return field.Shape.Kind switch
-                {
-                    ProtoKind.Int32 or ProtoKind.SFixed32 or ProtoKind.SInt32 when whole != (int)whole => throw Wrong(field, value),
-                    ProtoKind.UInt32 or ProtoKind.Fixed32 when whole != (uint)whole => throw Wrong(field, value),
-                    ProtoKind.SInt32 or ProtoKind.SInt64 => (ulong)((whole << 1) ^ (whole >> 63)),
-                    _ => (ulong)whole,
-                };
+            case (_, long or int or short or sbyte) when IsIntegerKind(field.Shape.Kind):
+                return EncodeInteger(field, value);
             default:
                 throw Wrong(field, value);
         }
+    }
+
+    private static bool IsIntegerKind(ProtoKind kind) => kind is >= ProtoKind.Int32 and <= ProtoKind.SFixed64;
+
+    private ulong EncodeInteger(ProtoFieldPlan field, object value)
+    {
+        var integer = Convert.ToInt64(value, CultureInfo.InvariantCulture);
+        var isInRange = field.Shape.Kind switch
+        {
+            ProtoKind.Int32 or ProtoKind.SFixed32 or ProtoKind.SInt32 => integer is >= int.MinValue and <= int.MaxValue,
+            ProtoKind.UInt32 or ProtoKind.Fixed32 => integer is >= 0 and <= uint.MaxValue,
+            _ => true,
+        };
+        if (!isInRange)
+        {
+            throw Wrong(field, value);
+        }
+
+        var usesZigzag = field.Shape.Kind is ProtoKind.SInt32 or ProtoKind.SInt64;
+        return usesZigzag ? (ulong)((integer << 1) ^ (integer >> 63)) : (ulong)integer;
     }
 
     private static FormatException HoldsNull(ProtoFieldPlan field) =>
