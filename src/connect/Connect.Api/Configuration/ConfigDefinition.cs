@@ -46,9 +46,9 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     public ConfigValues Parse(IReadOnlyDictionary<string, string?> settings)
     {
         var results = Check(settings, out var values);
-        if (results.FirstOrDefault(result => result.Errors.Count > 0) is { } wrong)
+        if (results.FirstOrDefault(result => result.Errors.Count > 0) is { } invalidResult)
         {
-            throw new ConfigException(wrong.Errors[0]);
+            throw new ConfigException(invalidResult.Errors[0]);
         }
 
         return values;
@@ -79,16 +79,18 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
             }
         }
 
-        var all = values = new ConfigValues(this, settings, parsed);
-        return
-        [
-            .. _keys.Select(key => new ConfigResult(
-                key,
-                settings.GetValueOrDefault(key.Name) ?? key.Default,
-                problems.TryGetValue(key.Name, out var problem) ? [problem] : [],
-                key.Recommend?.Invoke(all) ?? key.AllowedValues,
-                key.IsVisible?.Invoke(all) ?? true)),
-        ];
+        values = new ConfigValues(this, settings, parsed);
+        var results = new List<ConfigResult>(_keys.Count);
+        foreach (var key in _keys)
+        {
+            var text = settings.GetValueOrDefault(key.Name) ?? key.Default;
+            IReadOnlyList<string> errors = problems.TryGetValue(key.Name, out var problem) ? [problem] : [];
+            var recommended = key.Recommend?.Invoke(values) ?? key.AllowedValues;
+            var isVisible = key.IsVisible?.Invoke(values) ?? true;
+            results.Add(new ConfigResult(key, text, errors, recommended, isVisible));
+        }
+
+        return results;
     }
 }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 
 namespace Milena.Connect.Api;
 
@@ -19,42 +20,66 @@ internal static class ConfigParser
             return null;
         }
 
-        var value = Read(key, key.Type == ConfigType.Password ? text : text.Trim());
+        var isPassword = key.Type == ConfigType.Password;
+        var value = Read(key, isPassword ? text : text.Trim());
         if (key.AllowedValues.Count > 0)
         {
-            foreach (var item in value as IReadOnlyList<string> ?? [text.Trim()])
-            {
-                if (!key.AllowedValues.Contains(item, StringComparer.OrdinalIgnoreCase))
-                {
-                    throw new ConfigException(key.Name, item, $"Write one of {string.Join(", ", key.AllowedValues.Except([""]))}");
-                }
-            }
+            EnsureAllowed(key, value as IReadOnlyList<string> ?? [text.Trim()]);
         }
 
-        return key.FindProblem?.Invoke(value) is { } problem
-            ? throw new ConfigException(key.Name, key.Type == ConfigType.Password ? Password.Hidden : text, problem)
-            : value;
+        if (key.FindProblem?.Invoke(value) is { } problem)
+        {
+            var displayText = isPassword ? Password.Hidden : text;
+            throw new ConfigException(key.Name, displayText, problem);
+        }
+
+        return value;
     }
 
-    private static object Read(ConfigKey key, string text)
+    private static void EnsureAllowed(ConfigKey key, IReadOnlyList<string> items)
     {
-        return key.Type switch
+        foreach (var item in items)
         {
-            ConfigType.Boolean => bool.TryParse(text, out var value) ? value : throw Wrong("Write true or false"),
-            ConfigType.Int =>
-                int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.Short =>
-                short.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.Long =>
-                long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.Double => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.List => text.Length == 0 ? Array.Empty<string>() : text.Split(',', StringSplitOptions.TrimEntries),
-            ConfigType.Password => new Password(text),
-            _ => text,
-        };
+            if (!key.AllowedValues.Contains(item, StringComparer.OrdinalIgnoreCase))
+            {
+                var choices = string.Join(", ", key.AllowedValues.Except([""]));
+                throw new ConfigException(key.Name, item, $"Write one of {choices}");
+            }
+        }
+    }
 
-        ConfigException NoNumber() => Wrong($"Write a number that fits the type {key.Type.ToString().ToUpperInvariant()}");
+    private static object Read(ConfigKey key, string text) => key.Type switch
+    {
+        ConfigType.Boolean => ParseBoolean(key, text),
+        ConfigType.Int => ParseNumber<int>(key, text, NumberStyles.AllowLeadingSign),
+        ConfigType.Short => ParseNumber<short>(key, text, NumberStyles.AllowLeadingSign),
+        ConfigType.Long => ParseNumber<long>(key, text, NumberStyles.AllowLeadingSign),
+        ConfigType.Double => ParseNumber<double>(key, text, NumberStyles.Float),
+        ConfigType.List when text.Length == 0 => Array.Empty<string>(),
+        ConfigType.List => text.Split(',', StringSplitOptions.TrimEntries),
+        ConfigType.Password => new Password(text),
+        _ => text,
+    };
 
-        ConfigException Wrong(string reason) => new(key.Name, text, reason);
+    private static bool ParseBoolean(ConfigKey key, string text)
+    {
+        if (!bool.TryParse(text, out var value))
+        {
+            throw new ConfigException(key.Name, text, "Write true or false");
+        }
+
+        return value;
+    }
+
+    private static T ParseNumber<T>(ConfigKey key, string text, NumberStyles styles)
+        where T : struct, INumberBase<T>
+    {
+        if (!T.TryParse(text, styles, CultureInfo.InvariantCulture, out var value))
+        {
+            var typeName = key.Type.ToString().ToUpperInvariant();
+            throw new ConfigException(key.Name, text, $"Write a number that fits the type {typeName}");
+        }
+
+        return value;
     }
 }

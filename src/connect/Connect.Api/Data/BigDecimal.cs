@@ -18,7 +18,8 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(value, bits);
         var unscaled = new BigInteger((uint)bits[0]) | (new BigInteger((uint)bits[1]) << 32) | (new BigInteger((uint)bits[2]) << 64);
-        return new BigDecimal(bits[3] < 0 ? -unscaled : unscaled, (bits[3] >> 16) & 0xFF);
+        var isNegative = bits[3] < 0;
+        return new BigDecimal(isNegative ? -unscaled : unscaled, value.Scale);
     }
 
     /// <summary>Converts to .NET's decimal.</summary>
@@ -46,20 +47,22 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         value = default;
         var exponentAt = text.IndexOfAny(['e', 'E']);
         var exponent = 0;
-        if (exponentAt >= 0
-            && !(int.TryParse(text.AsSpan(exponentAt + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)
-            && exponent is >= -MaxScale and <= MaxScale))
+        if (exponentAt >= 0 && !TryParseExponent(text.AsSpan(exponentAt + 1), out exponent))
         {
             return false;
         }
 
-        var digits = exponentAt >= 0 ? text[..exponentAt] : text;
-        var point = digits.IndexOf('.');
-        var decimals = point < 0 ? 0 : digits.Length - point - 1;
-        if (decimals > MaxScale
-            || digits.AsSpan().LastIndexOfAny('+', '-') > 0
-            || !BigInteger.TryParse(
-                point < 0 ? digits : digits.Remove(point, 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        var mantissa = exponentAt >= 0 ? text[..exponentAt] : text;
+        var pointAt = mantissa.IndexOf('.');
+        var decimals = pointAt < 0 ? 0 : mantissa.Length - pointAt - 1;
+        var hasMisplacedSign = mantissa.AsSpan().LastIndexOfAny('+', '-') > 0;
+        if (decimals > MaxScale || hasMisplacedSign)
+        {
+            return false;
+        }
+
+        var digits = pointAt < 0 ? mantissa : mantissa.Remove(pointAt, 1);
+        if (!BigInteger.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
         {
             return false;
         }
@@ -95,6 +98,11 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         }
 
         var digits = BigInteger.Abs(Unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(Scale + 1, '0');
-        return $"{(Unscaled.Sign < 0 ? "-" : "")}{digits[..^Scale]}.{digits[^Scale..]}";
+        var sign = Unscaled.Sign < 0 ? "-" : "";
+        return $"{sign}{digits[..^Scale]}.{digits[^Scale..]}";
     }
+
+    private static bool TryParseExponent(ReadOnlySpan<char> text, out int exponent) =>
+        int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)
+        && exponent is >= -MaxScale and <= MaxScale;
 }

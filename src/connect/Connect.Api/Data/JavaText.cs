@@ -34,8 +34,7 @@ public static class JavaText
         DateOnly date => date.ToString(DateFormat, CultureInfo.InvariantCulture),
         TimeOnly time => time.ToString(TimeFormat, CultureInfo.InvariantCulture),
         DateTime moment => moment.ToString(TimestampFormat, CultureInfo.InvariantCulture),
-        Struct fields => $"Struct{{{string.Join(',', fields.Schema.Fields.Select((field, index) => (field.Name, Value: fields[index]))
-            .Where(entry => entry.Value is not null).Select(entry => $"{entry.Name}={Of(entry.Value)}"))}}}",
+        Struct fields => $"Struct{{{string.Join(',', FormatNonNullFields(fields))}}}",
         IReadOnlyDictionary<object, object?> map => $"{{{string.Join(", ", map.Select(pair => $"{Of(pair.Key)}={Of(pair.Value)}"))}}}",
         IReadOnlyList<object?> list => $"[{string.Join(", ", list.Select(Of))}]",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
@@ -49,7 +48,23 @@ public static class JavaText
     public static string Of(float number) =>
         float.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
 
-    private static string NotFinite(double number) => double.IsNaN(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity";
+    private static IEnumerable<string> FormatNonNullFields(Struct fields)
+    {
+        for (var i = 0; i < fields.Schema.Fields.Count; i++)
+        {
+            if (fields[i] is { } value)
+            {
+                yield return $"{fields.Schema.Fields[i].Name}={Of(value)}";
+            }
+        }
+    }
+
+    private static string NotFinite(double number) => number switch
+    {
+        double.PositiveInfinity => "Infinity",
+        double.NegativeInfinity => "-Infinity",
+        _ => "NaN",
+    };
 
     /// <param name="shortest">The shortest round-trip form of the number, as .NET writes it: 1E+20, 0.5, 12.</param>
     private static string WithPoint(string shortest)
@@ -57,23 +72,34 @@ public static class JavaText
         var sign = shortest[0] == '-' ? "-" : "";
         var text = shortest.AsSpan(sign.Length);
         var exponentAt = text.IndexOf('E');
-        var exponent = exponentAt < 0 ? 0 : int.Parse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
-        var mantissa = (exponentAt < 0 ? text : text[..exponentAt]).ToString();
+        var exponent = 0;
+        if (exponentAt >= 0)
+        {
+            exponent = int.Parse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+            text = text[..exponentAt];
+        }
+
+        var mantissa = text.ToString();
         var pointAt = mantissa.IndexOf('.');
-        var whole = pointAt < 0 ? mantissa.Length : pointAt;
-        var all = mantissa.Replace(".", "", StringComparison.Ordinal);
-        var digits = all.TrimStart('0');
+        var integerLength = pointAt < 0 ? mantissa.Length : pointAt;
+        var allDigits = mantissa.Replace(".", "", StringComparison.Ordinal);
+        var digits = allDigits.TrimStart('0');
         if (digits.Length == 0)
         {
             return $"{sign}0.0";
         }
 
         // The number is 0.DIGITS times ten to the power of this.
-        var power = exponent + whole - (all.Length - digits.Length);
+        var power = exponent + integerLength - (allDigits.Length - digits.Length);
         digits = digits.TrimEnd('0');
+        if (power is > MaxPlain or <= MinPlain)
+        {
+            var fraction = digits.Length > 1 ? digits[1..] : "0";
+            return $"{sign}{digits[0]}.{fraction}E{power - 1}";
+        }
+
         return power switch
         {
-            > MaxPlain or <= MinPlain => $"{sign}{digits[0]}.{(digits.Length > 1 ? digits[1..] : "0")}E{power - 1}",
             <= 0 => $"{sign}0.{new string('0', -power)}{digits}",
             _ when digits.Length <= power => $"{sign}{digits.PadRight(power, '0')}.0",
             _ => $"{sign}{digits[..power]}.{digits[power..]}",

@@ -18,11 +18,17 @@ internal static class JsonTime
         var isDate = value is DateOnly or int;
         if (isText)
         {
-            json.WriteStringValue(time.ToString(isDate ? "" : "'T'HH:mm:ss.FFFFFFF'Z'"));
-            return;
+            var timeFormat = isDate ? "" : "'T'HH:mm:ss.FFFFFFF'Z'";
+            json.WriteStringValue(time.ToString(timeFormat));
         }
-
-        writeNumber(json, isDate && form == JsonTimes.Numbers ? time.Days : time.Milliseconds);
+        else if (isDate && form == JsonTimes.Numbers)
+        {
+            writeNumber(json, time.Days);
+        }
+        else
+        {
+            writeNumber(json, time.Milliseconds);
+        }
     }
 
     private static void WriteTimeOfDay(Utf8JsonWriter json, JsonTimes form, bool isText, object value, Action<Utf8JsonWriter, long> writeNumber)
@@ -40,8 +46,10 @@ internal static class JsonTime
                 $"{value} milliseconds after midnight are no time of day. Declare the field as a number, or drop it with ReplaceField.");
         }
 
-        var (hours, rest) = Math.DivRem(ticks, TimeSpan.TicksPerHour);
-        var minutes = new TimeOnly(rest).ToString(form == JsonTimes.PaddedText ? "mm:ss.fffffff" : "mm:ss.FFFFFFF", CultureInfo.InvariantCulture);
+        // The hours are formatted separately because TimeOnly cannot hold 24:00.
+        var (hours, ticksInHour) = Math.DivRem(ticks, TimeSpan.TicksPerHour);
+        var format = form == JsonTimes.PaddedText ? "mm:ss.fffffff" : "mm:ss.FFFFFFF";
+        var minutes = new TimeOnly(ticksInHour).ToString(format, CultureInfo.InvariantCulture);
         json.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"{hours:00}:{minutes}"));
     }
 }

@@ -48,17 +48,34 @@ public static class LogicalTypes
     };
 
     /// <summary>Whether a value is the number of a date, time or timestamp that its .NET type cannot hold.</summary>
-    public static bool IsWide(Schema? schema, object? value) =>
-        value is int or long && (schema?.Name == Time ? value is EndOfDay : WideTime.Of(schema, value) is { FitsDateTime: false });
+    public static bool IsWide(Schema? schema, object? value)
+    {
+        if (value is not (int or long))
+        {
+            return false;
+        }
+
+        if (schema?.Name == Time)
+        {
+            return value is EndOfDay;
+        }
+
+        return WideTime.Of(schema, value) is { FitsDateTime: false };
+    }
 
     /// <summary>Whether a connector may write JSON without schemas, where only the underlying bytes and numbers of these types remain.</summary>
-    /// <param name="settings">The connector's. Where they name no converter, the worker's counts, which by default writes such JSON.</param>
+    /// <param name="settings">
+    /// The connector's settings. If they name no converter, the worker's is used, which by default writes such JSON.
+    /// </param>
     public static bool MayLoseSchemas(IReadOnlyDictionary<string, string?> settings)
     {
-        var hasSchemas = bool.TryParse(settings.GetValueOrDefault("value.converter.schemas.enable"), out var given) ? given : (bool?)null;
-        return settings.GetValueOrDefault("value.converter") is { } converter
-            ? converter.EndsWith("JsonConverter", StringComparison.Ordinal) && hasSchemas == false
-            : hasSchemas != true;
+        var isSet = bool.TryParse(settings.GetValueOrDefault("value.converter.schemas.enable"), out var schemasEnabled);
+        if (settings.GetValueOrDefault("value.converter") is not { } converter)
+        {
+            return !schemasEnabled;
+        }
+
+        return converter.EndsWith("JsonConverter", StringComparison.Ordinal) && isSet && !schemasEnabled;
     }
 
     /// <summary>The digits behind the point of a decimal's schema.</summary>

@@ -170,7 +170,8 @@ public sealed record PlainJson
             case DateOnly or TimeOnly or DateTime:
             case int when schema?.Name is LogicalTypes.Date or LogicalTypes.Time:
             case long when schema?.Name is LogicalTypes.Timestamp:
-                JsonTime.Write(json, Times, schema, value, TimeNumberWriter ?? (static (to, count) => to.WriteNumberValue(count)));
+                var writeNumber = TimeNumberWriter ?? (static (writer, count) => writer.WriteNumberValue(count));
+                JsonTime.Write(json, Times, schema, value, writeNumber);
                 break;
             case long or int or short or sbyte:
                 json.WriteNumberValue(Convert.ToInt64(value, CultureInfo.InvariantCulture));
@@ -212,15 +213,17 @@ public sealed record PlainJson
         var text = Floats == JsonFloats.Java ? JavaText.Of(value) : Convert.ToString(value, CultureInfo.InvariantCulture)!;
         if (double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)))
         {
-            json.WriteRawValue(
-                Floats == JsonFloats.Shortest || text.AsSpan().ContainsAny('.', 'E') ? text : $"{text}.0", skipInputValidation: true);
+            var needsPoint = Floats != JsonFloats.Shortest && !text.AsSpan().ContainsAny('.', 'E');
+            json.WriteRawValue(needsPoint ? $"{text}.0" : text, skipInputValidation: true);
             return;
         }
 
-        json.WriteStringValue(
-            RefusesNonFinite
-                ? throw new DataException($"{text} is no number in JSON. The transform Cast makes a string of its field, and ReplaceField drops it.")
-                : text);
+        if (RefusesNonFinite)
+        {
+            throw new DataException($"{text} is no number in JSON. The transform Cast makes a string of its field, and ReplaceField drops it.");
+        }
+
+        json.WriteStringValue(text);
     }
 
     private bool IsObject(Schema? schema, IReadOnlyDictionary<object, object?> map) => (Maps, schema) switch
@@ -249,7 +252,7 @@ public sealed record PlainJson
         json.WriteEndObject();
     }
 
-    /// <summary>Writes an object past <see cref="Utf8JsonWriter"/>, which takes no escaped names.</summary>
+    /// <summary>Builds an object's JSON by hand, because <see cref="Utf8JsonWriter"/> takes no escaped names.</summary>
     private void WriteRawObject(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map, int depth)
     {
         var raw = new ArrayBufferWriter<byte>();
@@ -299,16 +302,27 @@ public sealed record PlainJson
             case byte[] bytes:
                 return Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : Convert.ToBase64String(bytes);
             default:
-                var name = (HasBase64Decimals ? this with { HasBase64Decimals = false } : this).ToUtf8(schema, key, depth).Span;
-                var reader = new Utf8JsonReader(name);
-                return reader.Read() && reader.TokenType == JsonTokenType.String ? reader.GetString()! : Encoding.UTF8.GetString(name);
+                var keyFormat = HasBase64Decimals ? this with { HasBase64Decimals = false } : this;
+                var keyJson = keyFormat.ToUtf8(schema, key, depth).Span;
+                var reader = new Utf8JsonReader(keyJson);
+                if (reader.Read() && reader.TokenType == JsonTokenType.String)
+                {
+                    return reader.GetString()!;
+                }
+
+                return Encoding.UTF8.GetString(keyJson);
         }
     }
 
     /// <summary>Whether the text has half a surrogate pair to keep, which <see cref="Utf8JsonWriter"/> would replace.</summary>
     private bool KeepsSurrogates(ReadOnlySpan<char> text)
     {
-        while (!ReplacesLoneSurrogates && text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and var at)
+        if (ReplacesLoneSurrogates)
+        {
+            return false;
+        }
+
+        for (var at = IndexOfSurrogate(text); at >= 0; at = IndexOfSurrogate(text))
         {
             if (at + 1 == text.Length || !char.IsSurrogatePair(text[at], text[at + 1]))
             {
@@ -321,13 +335,17 @@ public sealed record PlainJson
         return false;
     }
 
+    private static int IndexOfSurrogate(ReadOnlySpan<char> text) => text.IndexOfAnyInRange('\uD800', '\uDFFF');
+
     /// <summary>A JSON string in which each surrogate is an escape.</summary>
     private static string Quote(ReadOnlySpan<char> text)
     {
         var quoted = new StringBuilder("\"");
-        for (int at; (at = text.IndexOfAnyInRange('\uD800', '\uDFFF')) >= 0; text = text[(at + 1)..])
+        for (var at = IndexOfSurrogate(text); at >= 0; at = IndexOfSurrogate(text))
         {
-            quoted.Append(CultureInfo.InvariantCulture, $"{JsonEncodedText.Encode(text[..at], WriterOptions.Encoder)}\\u{(int)text[at]:X4}");
+            var prefix = JsonEncodedText.Encode(text[..at], WriterOptions.Encoder);
+            quoted.Append(CultureInfo.InvariantCulture, $"{prefix}\\u{(int)text[at]:X4}");
+            text = text[(at + 1)..];
         }
 
         return $"{quoted}{JsonEncodedText.Encode(text, WriterOptions.Encoder)}\"";

@@ -105,21 +105,39 @@ public sealed record Schema(SchemaType Type)
     public Field? FieldOf(string name) => _indexes.TryGetValue(name, out var index) ? Fields[index] : null;
 
     /// <summary>Compares by content, including fields, defaults, descriptions and parameters.</summary>
-    public bool Equals(Schema? other) =>
-        ReferenceEquals(this, other)
-        || (other is not null && Type == other.Type && IsOptional == other.IsOptional && Version == other.Version && Name == other.Name
+    public bool Equals(Schema? other)
+    {
+        if (ReferenceEquals(this, other))
+        {
+            return true;
+        }
+
+        return other is not null
+            && Type == other.Type
+            && IsOptional == other.IsOptional
+            && Version == other.Version
+            && Name == other.Name
             && Doc == other.Doc
             && DataValues.AreEqual(Default, other.Default)
-            && Equals(KeySchema, other.KeySchema) && Equals(ValueSchema, other.ValueSchema)
+            && Equals(KeySchema, other.KeySchema)
+            && Equals(ValueSchema, other.ValueSchema)
             && Fields.SequenceEqual(other.Fields)
-            && Parameters.Count == other.Parameters.Count
-            && Parameters.All(parameter => other.Parameters.TryGetValue(parameter.Key, out var value) && value == parameter.Value));
+            && HasSameParameters(other);
+    }
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Type, IsOptional, Name, Version, Fields.Count, ValueSchema);
 
     /// <summary>The name and type, for messages.</summary>
-    public override string ToString() => Name is null ? Type.ToString().ToLowerInvariant() : $"{Name} ({Type.ToString().ToLowerInvariant()})";
+    public override string ToString()
+    {
+        var typeName = Type.ToString().ToLowerInvariant();
+        return Name is null ? typeName : $"{Name} ({typeName})";
+    }
+
+    private bool HasSameParameters(Schema other) =>
+        Parameters.Count == other.Parameters.Count
+        && Parameters.All(pair => other.Parameters.TryGetValue(pair.Key, out var value) && value == pair.Value);
 }
 
 /// <summary>A field of a struct.</summary>

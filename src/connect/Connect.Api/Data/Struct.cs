@@ -68,9 +68,14 @@ public sealed class Struct : IEquatable<Struct>
     public override int GetHashCode() => HashCode.Combine(Schema, _values.Length);
 
     /// <summary>The fields that are not null, in Kafka's form: <c>Struct{id=1,name=a}</c>.</summary>
-    public override string ToString() =>
-        $"Struct{{{string.Join(',', Schema.Fields.Select((field, index) => (field.Name, Value: this[index]))
-            .Where(entry => entry.Value is not null).Select(entry => $"{entry.Name}={entry.Value}"))}}}";
+    public override string ToString()
+    {
+        var assignments = Schema.Fields
+            .Select((field, index) => (field.Name, Value: this[index]))
+            .Where(entry => entry.Value is not null)
+            .Select(entry => $"{entry.Name}={entry.Value}");
+        return $"Struct{{{string.Join(',', assignments)}}}";
+    }
 
     private int IndexOf(string field)
     {

@@ -11,6 +11,8 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <summary>The calendar repeats after 400 years, so <see cref="DateTime"/> can do the arithmetic for every year.</summary>
     private const int YearsPerCycle = 400;
     private const long TicksPerCycle = 146_097 * TimeSpan.TicksPerDay;
+
+    // DateTime.MinValue and DateTime.MaxValue, in ticks since 1970.
     private const long FirstTicks = -719_162 * TimeSpan.TicksPerDay;
     private const long LastTicks = (2_932_897 * TimeSpan.TicksPerDay) - 1;
 
@@ -41,8 +43,24 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <summary>Milliseconds since 1970, rounded down.</summary>
     public long Milliseconds => checked((long)Count(TimeSpan.TicksPerMillisecond));
 
-    private long Cycles =>
-        FitsDateTime ? 0 : (long)(Ticks > 0 ? ((Ticks - LastTicks - 1) / TicksPerCycle) + 1 : ((Ticks - FirstTicks + 1) / TicksPerCycle) - 1);
+    /// <summary>The number of 400-year cycles to subtract to reach the range of <see cref="DateTime"/>.</summary>
+    private long Cycles
+    {
+        get
+        {
+            if (Ticks > LastTicks)
+            {
+                return (long)(((Ticks - LastTicks - 1) / TicksPerCycle) + 1);
+            }
+
+            if (Ticks < FirstTicks)
+            {
+                return (long)(((Ticks - FirstTicks + 1) / TicksPerCycle) - 1);
+            }
+
+            return 0;
+        }
+    }
 
     /// <summary>Converts without loss. The time's kind is ignored.</summary>
     public static implicit operator WideTime(DateTime time) => new(time.Ticks + FirstTicks);
@@ -55,8 +73,12 @@ public readonly partial record struct WideTime(Int128 Ticks)
 
     /// <summary>The start of a day, given by its number.</summary>
     /// <param name="days">Since 1970. The limits of an int32 stand for the infinite times.</param>
-    public static WideTime OfDays(int days) =>
-        days switch { int.MaxValue => Infinity, int.MinValue => MinusInfinity, _ => new((Int128)days * TimeSpan.TicksPerDay) };
+    public static WideTime OfDays(int days) => days switch
+    {
+        int.MaxValue => Infinity,
+        int.MinValue => MinusInfinity,
+        _ => new((Int128)days * TimeSpan.TicksPerDay),
+    };
 
     /// <summary>The time that a number of milliseconds stands for.</summary>
     /// <param name="milliseconds">Since 1970.</param>
@@ -66,8 +88,10 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <exception cref="ArgumentOutOfRangeException">There is no such day.</exception>
     public static WideTime OfDate(int year, int month, int day)
     {
-        var (cycles, rest) = Math.DivRem(year, YearsPerCycle);
-        return new(((WideTime)new DateTime(rest + YearsPerCycle, month, day)).Ticks + ((Int128)(cycles - 1) * TicksPerCycle));
+        // The remainder may be zero or negative; one cycle later it is a year that DateTime accepts.
+        var (cycles, yearInCycle) = Math.DivRem(year, YearsPerCycle);
+        WideTime foldedDate = new DateTime(yearInCycle + YearsPerCycle, month, day);
+        return new(foldedDate.Ticks + ((Int128)(cycles - 1) * TicksPerCycle));
     }
 
     /// <summary>The time that a value of <see cref="LogicalTypes.Date"/> or <see cref="LogicalTypes.Timestamp"/> stands for.</summary>
@@ -88,30 +112,35 @@ public readonly partial record struct WideTime(Int128 Ticks)
     {
         time = text switch { "infinity" => Infinity, "-infinity" => MinusInfinity, _ => default };
         offset = null;
-        var match = Written().Match(text);
+        var match = TimestampPattern().Match(text);
         if (!match.Success)
         {
             return time.IsInfinite;
         }
 
-        var year = match.Groups["bc"].Success ? 1 - Part("year") : Part("year");
-        var month = Part("month");
-        var day = Part("day");
+        var year = match.Groups["bc"].Success ? 1 - ParseGroup("year") : ParseGroup("year");
+        var month = ParseGroup("month");
+        var day = ParseGroup("day");
         if (month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth((year % YearsPerCycle) + YearsPerCycle, month))
         {
             return false;
         }
 
         var fraction = int.Parse(match.Groups["fraction"].Value.PadRight(7, '0').AsSpan(0, 7), CultureInfo.InvariantCulture);
-        time = OfDate(year, month, day) + new TimeSpan(Part("hour"), Part("minute"), Part("second")) + new TimeSpan(fraction);
+        time = OfDate(year, month, day) + new TimeSpan(ParseGroup("hour"), ParseGroup("minute"), ParseGroup("second")) + new TimeSpan(fraction);
         if (match.Groups["zone"] is { Success: true, Value: var zone })
         {
-            offset = new TimeSpan(Part("hours"), Part("minutes"), 0) * (zone[0] == '-' ? -1 : 1);
+            var sign = zone[0] == '-' ? -1 : 1;
+            offset = new TimeSpan(ParseGroup("hours"), ParseGroup("minutes"), 0) * sign;
         }
 
         return true;
 
-        int Part(string name) => match.Groups[name] is { Success: true } part ? int.Parse(part.ValueSpan, CultureInfo.InvariantCulture) : 0;
+        int ParseGroup(string name)
+        {
+            var group = match.Groups[name];
+            return group.Success ? int.Parse(group.ValueSpan, CultureInfo.InvariantCulture) : 0;
+        }
     }
 
     /// <summary>Whole units since 1970, rounded down.</summary>
@@ -125,11 +154,17 @@ public readonly partial record struct WideTime(Int128 Ticks)
 
     /// <summary>Writes the date as ISO 8601 does, with a sign before years that need one. Infinite times are words.</summary>
     /// <param name="timeFormat">A format of <see cref="DateTime"/> for what follows the date.</param>
-    public string ToString(string timeFormat) => IsInfinite
-        ? Ticks > 0 ? "infinity" : "-infinity"
-        : string.Create(
-            CultureInfo.InvariantCulture,
-            $"{(Year > 9999 ? "+" : "")}{Year:0000}{Folded.ToString($"-MM-dd{timeFormat}", CultureInfo.InvariantCulture)}");
+    public string ToString(string timeFormat)
+    {
+        if (IsInfinite)
+        {
+            return Ticks > 0 ? "infinity" : "-infinity";
+        }
+
+        var sign = Year > 9999 ? "+" : "";
+        var afterYear = Folded.ToString($"-MM-dd{timeFormat}", CultureInfo.InvariantCulture);
+        return string.Create(CultureInfo.InvariantCulture, $"{sign}{Year:0000}{afterYear}");
+    }
 
     /// <summary>The date and time in the form of ISO 8601, without a zone.</summary>
     public override string ToString() => ToString("'T'HH:mm:ss.FFFFFFF");
@@ -139,5 +174,5 @@ public readonly partial record struct WideTime(Int128 Ticks)
         + @"([T ](?<hour>[01][0-9]|2[0-3]):(?<minute>[0-5][0-9])(:(?<second>[0-5][0-9])(\.(?<fraction>[0-9]+))?)?)?"
         + @"(?<zone>Z|[+-](?<hours>[01][0-9])(:?(?<minutes>[0-5][0-9]))?)?(?<bc> BC)?\z",
         RegexOptions.ExplicitCapture)]
-    private static partial Regex Written();
+    private static partial Regex TimestampPattern();
 }

@@ -59,8 +59,15 @@ public readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, int
     public bool IsNumber => Kind is >= ColumnKind.Int8 and <= ColumnKind.Decimal;
 
     /// <summary>A decimal with the precision and scale in the name of its type, or without a limit.</summary>
-    public static ColumnType Decimal(TypeName type) =>
-        type.First is { } precision ? new(ColumnKind.Decimal, precision, type.Second ?? 0) : new(ColumnKind.Decimal, 0, ScaleWithoutLimit);
+    public static ColumnType Decimal(TypeName type)
+    {
+        if (type.First is not { } precision)
+        {
+            return new(ColumnKind.Decimal, 0, ScaleWithoutLimit);
+        }
+
+        return new(ColumnKind.Decimal, precision, type.Second ?? 0);
+    }
 
     /// <summary>A type without precision and scale.</summary>
     public static implicit operator ColumnType(ColumnKind kind) => new(kind);
@@ -88,11 +95,16 @@ public readonly record struct TypeName(string Name, int? First, int? Second)
         }
 
         var numbers = text[(open + 1)..close].Split(',');
-        return int.TryParse(numbers[0], NumberStyles.Integer, CultureInfo.InvariantCulture, out var first)
-            ? new TypeName(
-                text[..open].Trim() + text[(close + 1)..],
-                first,
-                numbers.Length > 1 && int.TryParse(numbers[1], NumberStyles.Integer, CultureInfo.InvariantCulture, out var second) ? second : null)
-            : new TypeName(text[..open].Trim(), null, null);
+        var name = text[..open].Trim();
+        if (ParseNumberOrNull(numbers[0]) is not { } first)
+        {
+            return new TypeName(name, null, null);
+        }
+
+        var second = numbers.Length > 1 ? ParseNumberOrNull(numbers[1]) : null;
+        return new TypeName(name + text[(close + 1)..], first, second);
     }
+
+    private static int? ParseNumberOrNull(string text) =>
+        int.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) ? number : null;
 }
