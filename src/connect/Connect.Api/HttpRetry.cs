@@ -16,6 +16,9 @@ public static class HttpRetry
     /// <summary>The statuses of <see cref="IsTemporary"/> as ranges, for the default of a setting.</summary>
     public const string TemporaryStatuses = "408,425,429,500-";
 
+    /// <summary>Keeps the shift in <see cref="Backoff"/> from overflowing.</summary>
+    private const int MaxDoublings = 30;
+
     /// <summary>The limit of <see cref="Backoff"/>, unless the first pause is longer.</summary>
     public static TimeSpan MaxBackoff { get; } = TimeSpan.FromMinutes(1);
 
@@ -28,15 +31,33 @@ public static class HttpRetry
 
     /// <summary>The pause that the header <c>Retry-After</c> asks for; zero without one.</summary>
     /// <remarks>A date is compared with the response's own <c>Date</c>, so that a difference between the clocks does not count.</remarks>
-    public static TimeSpan RetryAfterOf(HttpResponseMessage response) => response.Headers.RetryAfter switch
+    public static TimeSpan RetryAfterOf(HttpResponseMessage response)
     {
-        { Delta: { } pause } => pause,
-        { Date: { } date } when date - (response.Headers.Date ?? DateTimeOffset.UtcNow) is { Ticks: > 0 } pause => pause,
-        _ => TimeSpan.Zero,
-    };
+        var header = response.Headers.RetryAfter;
+        if (header?.Delta is { } pause)
+        {
+            return pause;
+        }
+
+        if (header?.Date is not { } retryAt)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var now = response.Headers.Date ?? DateTimeOffset.UtcNow;
+        return retryAt > now ? retryAt - now : TimeSpan.Zero;
+    }
 
     /// <summary>The pause before the next try, which doubles with each failure.</summary>
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
-    public static TimeSpan Backoff(TimeSpan first, int failures) =>
-        first >= MaxBackoff ? first : TimeSpan.FromTicks(Math.Min(MaxBackoff.Ticks, first.Ticks << Math.Min(failures - 1, 30)));
+    public static TimeSpan Backoff(TimeSpan first, int failures)
+    {
+        if (first >= MaxBackoff)
+        {
+            return first;
+        }
+
+        var doublings = Math.Min(failures - 1, MaxDoublings);
+        return TimeSpan.FromTicks(Math.Min(MaxBackoff.Ticks, first.Ticks << doublings));
+    }
 }

@@ -63,6 +63,6 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
             throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
         }
 
-        _written = _written + bytes;
+        _written += bytes;
     }
 }

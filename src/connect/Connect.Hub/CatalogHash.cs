@@ -13,8 +13,14 @@ internal static class CatalogHash
     public static async Task<byte[]?> FindAsync(
         SourceRepository feed, PackageIdentity package, SourceCacheContext cache, CancellationToken cancellation)
     {
-        if (await feed.GetResourceAsync<RegistrationResourceV3>(cancellation) is not { } registrations
-            || await registrations.GetPackageMetadata(package, cache, NullLogger.Instance, cancellation) is not { } entry)
+        var registrations = await feed.GetResourceAsync<RegistrationResourceV3>(cancellation);
+        if (registrations is null)
+        {
+            return null;
+        }
+
+        var entry = await registrations.GetPackageMetadata(package, cache, NullLogger.Instance, cancellation);
+        if (entry is null)
         {
             return null;
         }
@@ -25,19 +31,31 @@ internal static class CatalogHash
         }
 
         // The feed's index has no hash: read the package's catalog document.
-        if (!Uri.TryCreate((string?)entry["@id"], UriKind.Absolute, out var leaf)
-            || (leaf.Scheme != Uri.UriSchemeHttps && leaf.Authority != feed.PackageSource.SourceUri.Authority))
+        if (!Uri.TryCreate((string?)entry["@id"], UriKind.Absolute, out var leaf))
+        {
+            return null;
+        }
+
+        var isTrusted = leaf.Scheme == Uri.UriSchemeHttps || leaf.Authority == feed.PackageSource.SourceUri.Authority;
+        if (!isTrusted)
         {
             return null;
         }
 
         var http = (await feed.GetResourceAsync<HttpSourceResource>(cancellation))!.HttpSource;
         var request = new HttpSourceRequest(leaf, NullLogger.Instance) { IgnoreNotFounds = true };
-        return await http.GetJObjectAsync(request, NullLogger.Instance, cancellation) is { } published ? HashIn(published) : null;
+        var catalogEntry = await http.GetJObjectAsync(request, NullLogger.Instance, cancellation);
+        return catalogEntry is null ? null : HashIn(catalogEntry);
     }
 
-    private static byte[]? HashIn(JObject entry) =>
-        (string?)entry["packageHash"] is { } hash && "SHA512".Equals((string?)entry["packageHashAlgorithm"], StringComparison.OrdinalIgnoreCase)
-            ? Convert.FromBase64String(hash)
-            : null;
+    private static byte[]? HashIn(JObject entry)
+    {
+        if ((string?)entry["packageHash"] is not { } hash)
+        {
+            return null;
+        }
+
+        var isSha512 = "SHA512".Equals((string?)entry["packageHashAlgorithm"], StringComparison.OrdinalIgnoreCase);
+        return isSha512 ? Convert.FromBase64String(hash) : null;
+    }
 }

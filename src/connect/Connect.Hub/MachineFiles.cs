@@ -21,30 +21,42 @@ internal static class MachineFiles
     /// <returns>The paths to install, by target file name.</returns>
     public static Dictionary<string, string> Choose(IEnumerable<string> files)
     {
-        var parts = files.Select(file => (Path: file, Parts: file.Split('/'))).ToList();
+        // The paths in a package:
+        //   lib/FRAMEWORK/FILE                 portable assemblies
+        //   runtimes/RID/lib/FRAMEWORK/FILE    assemblies for one runtime identifier
+        //   runtimes/RID/native/FILE           native libraries
+        var entries = files.Select(file => (Path: file, Parts: file.Split('/'))).ToList();
         var chosen = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        Add(Nearest(parts.Where(part => part.Parts is [Library, _, _]).Select(part => (part.Parts[1], part.Path))));
-        foreach (var system in Systems.Reverse())
+        var portableAssemblies = entries
+            .Where(entry => entry.Parts is [Library, _, _])
+            .Select(entry => (Framework: entry.Parts[1], entry.Path));
+        AddFiles(Nearest(portableAssemblies));
+
+        // Assemblies for a more specific runtime come later, and so replace the others.
+        foreach (var runtimeId in Systems.Reverse())
         {
-            // Files for a more specific system replace the others.
-            Add(
-                Nearest(
-                    parts.Where(part => part.Parts is [Runtimes, var name, Library, _, _] && name == system)
-                        .Select(part => (part.Parts[3], part.Path))));
+            var runtimeAssemblies = entries
+                .Where(entry => entry.Parts is [Runtimes, _, Library, _, _] && entry.Parts[1] == runtimeId)
+                .Select(entry => (Framework: entry.Parts[3], entry.Path));
+            AddFiles(Nearest(runtimeAssemblies));
         }
 
-        if (Systems.FirstOrDefault(system => parts.Exists(part => part.Parts is [Runtimes, var name, Native, _] && name == system)) is { } own)
+        var nativeLibraries = entries
+            .Where(entry => entry.Parts is [Runtimes, _, Native, _])
+            .ToLookup(entry => entry.Parts[1], entry => entry.Path);
+        if (Systems.FirstOrDefault(nativeLibraries.Contains) is { } mostSpecificId)
         {
-            Add(parts.Where(part => part.Parts is [Runtimes, var name, Native, _] && name == own).Select(part => part.Path));
+            AddFiles(nativeLibraries[mostSpecificId]);
         }
 
         return chosen;
 
-        void Add(IEnumerable<string> paths)
+        void AddFiles(IEnumerable<string> paths)
         {
             foreach (var path in paths.Where(path => Path.GetExtension(path) is not (".xml" or ".pdb" or "._")))
             {
-                chosen[path[(path.LastIndexOf('/') + 1)..]] = path;
+                var fileName = path[(path.LastIndexOf('/') + 1)..];
+                chosen[fileName] = path;
             }
         }
     }
@@ -60,12 +72,24 @@ internal static class MachineFiles
     private static string[] FindSystems()
     {
         var processor = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant();
-        var name = RuntimeInformation.RuntimeIdentifier;
-        var isMusl = (name.Contains("musl", StringComparison.Ordinal) || name.StartsWith("alpine", StringComparison.Ordinal));
-        string[] own = OperatingSystem.IsWindows() ? ["win"]
-            : OperatingSystem.IsMacOS() ? ["osx", "unix"]
-            : isMusl ? ["linux-musl", "linux", "unix"]
-            : ["linux", "unix"];
-        return [.. own.SelectMany(system => new[] { $"{system}-{processor}", system }), "any"];
+        return [.. GetSystemNames().SelectMany(system => new[] { $"{system}-{processor}", system }), "any"];
+    }
+
+    private static string[] GetSystemNames()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return ["win"];
+        }
+
+        if (OperatingSystem.IsMacOS())
+        {
+            return ["osx", "unix"];
+        }
+
+        var runtimeId = RuntimeInformation.RuntimeIdentifier;
+        var isMusl = runtimeId.Contains("musl", StringComparison.Ordinal)
+            || runtimeId.StartsWith("alpine", StringComparison.Ordinal);
+        return isMusl ? ["linux-musl", "linux", "unix"] : ["linux", "unix"];
     }
 }

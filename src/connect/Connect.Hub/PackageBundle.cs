@@ -8,7 +8,7 @@ namespace Milena.Connect.Hub;
 /// <remarks>A zip file whose entries are the packages as their feeds gave them, named <c>ID/VERSION</c>, the plug-in first.</remarks>
 public static class PackageBundle
 {
-    /// <summary>The same packages make the same bytes.</summary>
+    /// <summary>A fixed timestamp, so that the same packages always give the same bytes.</summary>
     private static readonly DateTimeOffset NoTime = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     /// <summary>Creates a plug-in's folder with the files that this machine needs, whole or not at all.</summary>

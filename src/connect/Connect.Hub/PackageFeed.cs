@@ -29,37 +29,16 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     /// <summary>All packages that have the tag of plug-ins, in their newest version.</summary>
     /// <exception cref="FeedException">The feed does not respond.</exception>
     public Task<List<PluginPackage>> FindPluginsAsync(CancellationToken cancellation) =>
-        RequestAsync<PackageSearchResource, List<PluginPackage>>(WaitTimeout, cancellation, async (search, cancellationToken) =>
-        {
-            var found = new List<PluginPackage>();
-            for (var skip = 0; skip < MaxFound; skip += PageSize)
-            {
-                var page = (await search.SearchAsync(
-                    PluginPackage.Tag, new SearchFilter(includePrerelease: true), skip, PageSize, NullLogger.Instance, cancellationToken)).ToList();
-                found.AddRange(
-                    page.Select(metadata =>
-                        PluginPackage.Of(metadata.Identity.Id, metadata.Identity.Version.ToNormalizedString(), metadata.Description, metadata.Tags)
-                            ?.With(metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString))
-                        .OfType<PluginPackage>());
-                if (page.Count < PageSize)
-                {
-                    break;
-                }
-            }
-
-            // A folder feed returns every version; keep the newest.
-            return
-            [
-                .. found.GroupBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
-                    .Select(versions => versions.MaxBy(version => NuGetVersion.Parse(version.Version))!)
-            ];
-        });
+        RequestAsync<PackageSearchResource, List<PluginPackage>>(WaitTimeout, cancellation, SearchPluginsAsync);
 
     /// <returns>Empty where the feed does not have the package.</returns>
     /// <exception cref="FeedException">The feed does not respond.</exception>
     public Task<List<NuGetVersion>> VersionsAsync(string id, CancellationToken cancellation) =>
         RequestAsync<FindPackageByIdResource, List<NuGetVersion>>(WaitTimeout, cancellation, async (packages, cancellationToken) =>
-            [.. (await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, cancellationToken) ?? []).Distinct().Order()]);
+        {
+            var versions = await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, cancellationToken) ?? [];
+            return [.. versions.Distinct().Order()];
+        });
 
     /// <exception cref="FeedException">The feed does not respond.</exception>
     public Task<FindPackageByIdDependencyInfo> DependenciesAsync(PackageIdentity package, CancellationToken cancellation) =>
@@ -96,6 +75,38 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 
     public void Dispose() => _cache.Dispose();
 
+    private static async Task<List<PluginPackage>> SearchPluginsAsync(
+        PackageSearchResource search, CancellationToken cancellation)
+    {
+        var plugins = new List<PluginPackage>();
+        for (var skip = 0; skip < MaxFound; skip += PageSize)
+        {
+            var filter = new SearchFilter(includePrerelease: true);
+            var results = await search.SearchAsync(
+                PluginPackage.Tag, filter, skip, PageSize, NullLogger.Instance, cancellation);
+            var page = results.ToList();
+            plugins.AddRange(page.Select(ToPluginPackage).OfType<PluginPackage>());
+            if (page.Count < PageSize)
+            {
+                break;
+            }
+        }
+
+        // A folder feed returns every version; keep the newest.
+        var newestVersions = plugins
+            .GroupBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
+            .Select(versions => versions.MaxBy(package => NuGetVersion.Parse(package.Version))!);
+        return [.. newestVersions];
+    }
+
+    /// <returns>Null for a package without the tag of plug-ins.</returns>
+    private static PluginPackage? ToPluginPackage(IPackageSearchMetadata metadata)
+    {
+        var version = metadata.Identity.Version.ToNormalizedString();
+        var package = PluginPackage.Of(metadata.Identity.Id, version, metadata.Description, metadata.Tags);
+        return package?.With(metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString);
+    }
+
     /// <returns>SHA-512; null where the feed has none.</returns>
     private async Task<byte[]?> FindHashAsync(PackageIdentity package, CancellationToken cancellation)
     {
@@ -105,7 +116,13 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
             var id = package.Id.ToLowerInvariant();
             var version = package.Version.ToNormalizedString().ToLowerInvariant();
             var file = Path.Combine(source.Source, id, version, $"{id}.{version}.nupkg.sha512");
-            return File.Exists(file) ? Convert.FromBase64String((await File.ReadAllTextAsync(file, cancellation)).Trim()) : null;
+            if (!File.Exists(file))
+            {
+                return null;
+            }
+
+            var base64 = await File.ReadAllTextAsync(file, cancellation);
+            return Convert.FromBase64String(base64.Trim());
         }
 
         return await GuardAsync(WaitTimeout, cancellation,
@@ -113,21 +130,26 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     }
 
     private Task<TResult> RequestAsync<TResource, TResult>(
-        TimeSpan timeout, CancellationToken cancellation, Func<TResource, CancellationToken, Task<TResult>> ask)
-        where TResource : class, INuGetResource => GuardAsync(timeout, cancellation, async limited =>
-        await ask(
-            await _repository.GetResourceAsync<TResource>(limited)
-                ?? throw new FeedException($"{Name} is no NuGet feed, or one that cannot be searched."),
-            limited));
+        TimeSpan timeout, CancellationToken cancellation, Func<TResource, CancellationToken, Task<TResult>> request)
+        where TResource : class, INuGetResource
+    {
+        return GuardAsync(timeout, cancellation, async cancellationToken =>
+        {
+            var resource = await _repository.GetResourceAsync<TResource>(cancellationToken)
+                ?? throw new FeedException($"{Name} is no NuGet feed, or one that cannot be searched.");
+            return await request(resource, cancellationToken);
+        });
+    }
 
+    /// <summary>Runs a request, and reports its timeout or failure as a <see cref="FeedException"/>.</summary>
     /// <param name="timeout">The timeout for the whole response.</param>
-    private async Task<T> GuardAsync<T>(TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> ask)
+    private async Task<T> GuardAsync<T>(TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(timeout);
         try
         {
-            return await ask(limit.Token);
+            return await request(limit.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

@@ -63,7 +63,8 @@ public abstract class DatabaseDialect
     public virtual void SetAddress(DbConnectionStringBuilder connection, DatabaseUrl url)
     {
         var (host, port, database) = url.ToServer();
-        (connection["Server"], connection["Database"]) = (host, database);
+        connection["Server"] = host;
+        connection["Database"] = database;
         if (port is not null)
         {
             connection["Port"] = port;
@@ -87,9 +88,14 @@ public abstract class DatabaseDialect
     /// <param name="user">Null if none is given, and likewise the password.</param>
     public virtual void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
-        foreach (var (key, value) in new[] { ("User ID", user), ("Password", password) }.Where(pair => pair.Item2 is not null))
+        if (user is not null)
         {
-            connection[key] = value;
+            connection["User ID"] = user;
+        }
+
+        if (password is not null)
+        {
+            connection["Password"] = password;
         }
     }
 
@@ -122,8 +128,11 @@ public abstract class DatabaseDialect
     /// <summary>The statement that inserts a row, or updates the row with its key. By default, the <c>MERGE</c> of standard SQL.</summary>
     /// <param name="table">In quotes, as are the names of the columns.</param>
     /// <param name="values">The parameters of the keys, and then of the other columns. Use each once, and in this order.</param>
-    public virtual string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
-        Merge(table, $"(VALUES ({string.Join(", ", values)})) incoming ({string.Join(", ", keys.Concat(others))})", keys, others);
+    public virtual string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    {
+        var source = $"(VALUES ({string.Join(", ", values)})) incoming ({string.Join(", ", keys.Concat(others))})";
+        return Merge(table, source, keys, others);
+    }
 
     /// <summary>Gives a parameter its value.</summary>
     /// <param name="value">
@@ -145,9 +154,8 @@ public abstract class DatabaseDialect
             WideTime { FitsDateTime: false } => throw new DataException($"{Name} has no such year."),
             WideTime time when kind == ColumnKind.Moment => new DateTimeOffset(time.Clamped),
             WideTime time => DateTime.SpecifyKind(time.Clamped, DateTimeKind.Unspecified),
-            BigDecimal number => decimal.TryParse(number.ToString(), CultureInfo.InvariantCulture, out var exact) && (BigDecimal)exact == number
-                ? exact
-                : number.ToString(),
+            BigDecimal number when TryConvertExactly(number, out var exactDecimal) => exactDecimal,
+            BigDecimal number => number.ToString(),
             _ => value,
         };
         if (value is null)
@@ -188,12 +196,22 @@ public abstract class DatabaseDialect
     protected static string Merge(string table, string source, IReadOnlyList<string> keys, IReadOnlyList<string> others)
     {
         var columns = keys.Concat(others).ToList();
-        var update = others.Count == 0
-            ? ""
-            : $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", others.Select(column => $"{column} = incoming.{column}"))}";
+        var updateClause = "";
+        if (others.Count > 0)
+        {
+            var assignments = others.Select(column => $"{column} = incoming.{column}");
+            updateClause = $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", assignments)}";
+        }
+
+        var keyConditions = keys.Select(key => $"existing.{key} = incoming.{key}");
+        var insertedValues = columns.Select(column => $"incoming.{column}");
         return $"MERGE INTO {table} existing USING {source}"
-            + $" ON ({string.Join(" AND ", keys.Select(key => $"existing.{key} = incoming.{key}"))}){update}"
+            + $" ON ({string.Join(" AND ", keyConditions)}){updateClause}"
             + $" WHEN NOT MATCHED THEN INSERT ({string.Join(", ", columns)})"
-            + $" VALUES ({string.Join(", ", columns.Select(column => $"incoming.{column}"))})";
+            + $" VALUES ({string.Join(", ", insertedValues)})";
     }
+
+    /// <returns>False if the number is too large for a <see cref="decimal"/>, or its digits or scale would change.</returns>
+    private static bool TryConvertExactly(BigDecimal number, out decimal result) =>
+        decimal.TryParse(number.ToString(), CultureInfo.InvariantCulture, out result) && (BigDecimal)result == number;
 }

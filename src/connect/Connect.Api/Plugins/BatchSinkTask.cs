@@ -37,7 +37,8 @@ public abstract class BatchSinkTask(string subject) : SinkTask
 
         try
         {
-            await WriteAsync(_done.Count == 0 ? records : [.. records.Where(record => !IsDone(record))], cancellation).ConfigureAwait(false);
+            var pendingRecords = _done.Count == 0 ? records : [.. records.Where(record => !IsDone(record))];
+            await WriteAsync(pendingRecords, cancellation).ConfigureAwait(false);
         }
         catch (RetriableException e)
         {
@@ -80,10 +81,10 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     protected async Task WriteBatchAsync<T>(
         IReadOnlyList<T> batch, Func<T, SinkRecord> recordOf, Func<IReadOnlyList<T>, Task> write, CancellationToken cancellation)
     {
-        // A request is repeated with the same records, so that a server that deduplicates knows it again.
-        var repeated = batch.TakeWhile(item => _interrupted.Contains(recordOf(item).Origin)).Count();
-        await BatchSplitter.WriteAsync([.. batch.Take(repeated)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
-        await BatchSplitter.WriteAsync([.. batch.Skip(repeated)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
+        // Repeat an interrupted request with exactly the same records, so that a deduplicating server recognizes it.
+        var repeatedCount = batch.TakeWhile(item => _interrupted.Contains(recordOf(item).Origin)).Count();
+        await BatchSplitter.WriteAsync([.. batch.Take(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
+        await BatchSplitter.WriteAsync([.. batch.Skip(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
 
         ValueTask RejectItemAsync(T item, DataException error) => RejectAsync(recordOf(item), error, cancellation);
 

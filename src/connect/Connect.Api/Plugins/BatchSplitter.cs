@@ -5,7 +5,7 @@ public static class BatchSplitter
 {
     /// <summary>Writes the items in their order.</summary>
     /// <param name="write">
-    /// Writes a part of the batch. Its exception says what it knows. <see cref="BatchRejectedException"/>: the part is halved.
+    /// Writes a part of the batch. The type of its exception decides what follows. <see cref="BatchRejectedException"/>: the part is halved.
     /// <see cref="DataException"/>: a single item is rejected, and a larger part fails the task. All other exceptions reach the caller.
     /// </param>
     /// <param name="reject">Takes an item that has failed alone because of its data.</param>

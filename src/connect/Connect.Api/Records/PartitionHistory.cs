@@ -28,7 +28,10 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
         var shift = 0L;
         foreach (var fork in _forks)
         {
-            shift = fork.StartOffset <= logOffset ? fork.Shift : shift;
+            if (fork.StartOffset <= logOffset)
+            {
+                shift = fork.Shift;
+            }
         }
 
         return logOffset + shift;
@@ -37,13 +40,14 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
     /// <summary>The first offset in the log that sinks see as this one or a later one. For a lost record, that is the start of the fork.</summary>
     public long ToLogOffset(long sinkOffset)
     {
-        var first = sinkOffset;
+        var logOffset = sinkOffset;
         foreach (var fork in _forks)
         {
-            first = Math.Min(first, Math.Max(fork.StartOffset, sinkOffset - fork.Shift));
+            var offsetInFork = Math.Max(fork.StartOffset, sinkOffset - fork.Shift);
+            logOffset = Math.Min(logOffset, offsetInFork);
         }
 
-        return first;
+        return logOffset;
     }
 
     /// <summary>Whether an offset that a sink has stored was given after a fork, while this partition has none. No record reaches it.</summary>
