@@ -31,10 +31,10 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
     public async Task<IReadOnlyList<ChosenPackage>> ResolveAsync(string id, string? version, CancellationToken cancellation)
     {
         var root = await FindRootAsync(id, version, cancellation);
-        var chosen = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
+        var chosenVersions = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
         for (var round = 0; round < MaxRounds; round++)
         {
-            if (await WalkAsync(root, chosen, cancellation) is { } packages)
+            if (await WalkAsync(root, chosenVersions, cancellation) is { } packages)
             {
                 return packages;
             }
@@ -45,20 +45,27 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
     /// <summary>Walks the dependencies with the versions chosen so far.</summary>
     /// <returns>Null if a version was raised, because the dependencies may now differ.</returns>
-    private async Task<List<ChosenPackage>?> WalkAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosen, CancellationToken cancellation)
+    private async Task<List<ChosenPackage>?> WalkAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
     {
         var needs = new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
         List<ChosenPackage> packages = [await GetAsync(root, cancellation)];
-        for (var at = 0; at < packages.Count; at++)
+        // Breadth first: the list grows while it is walked.
+        for (var i = 0; i < packages.Count; i++)
         {
-            foreach (var dependency in packages[at].Dependencies.Where(dependency => !IsProvided(packages[at].Identity, dependency)))
+            var package = packages[i];
+            foreach (var dependency in package.Dependencies)
             {
-                var isNew = !needs.TryGetValue(dependency.Id, out var ranges);
-                ranges = needs[dependency.Id] = ranges ?? [];
-                ranges.Add((packages[at].Identity, dependency.VersionRange));
-                if (!chosen.TryGetValue(dependency.Id, out var version) || !dependency.VersionRange.Satisfies(version))
+                if (IsProvided(package.Identity, dependency))
                 {
-                    chosen[dependency.Id] = await ChooseAsync(dependency.Id, ranges, atLeast: version, cancellation);
+                    continue;
+                }
+
+                var isNew = needs.TryAdd(dependency.Id, []);
+                var ranges = needs[dependency.Id];
+                ranges.Add((package.Identity, dependency.VersionRange));
+                if (!chosenVersions.TryGetValue(dependency.Id, out var version) || !dependency.VersionRange.Satisfies(version))
+                {
+                    chosenVersions[dependency.Id] = await ChooseAsync(dependency.Id, ranges, atLeast: version, cancellation);
                     if (!isNew)
                     {
                         return null;
@@ -67,7 +74,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
                 if (isNew)
                 {
-                    packages.Add(await GetAsync(new PackageIdentity(dependency.Id, chosen[dependency.Id]), cancellation));
+                    packages.Add(await GetAsync(new PackageIdentity(dependency.Id, chosenVersions[dependency.Id]), cancellation));
                     if (packages.Count > MaxPackages)
                     {
                         throw new HubException($"{root} is refused: it needs more than {MaxPackages} packages.");
@@ -88,48 +95,68 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
             throw new HubException($"{needs[0].By} needs {id}, which no source has. Add a feed or a folder that has it.");
         }
 
-        return versions.Where(version => (atLeast is null || version >= atLeast) && needs.TrueForAll(need => need.Range.Satisfies(version)))
-            .OrderBy(version => version.IsPrerelease).FirstOrDefault()
-            ?? throw new HubException(
-                $"No version of {id} fits: {string.Join(", ", needs.Select(need => $"{need.By} needs {need.Range.PrettyPrint()}"))}. There is: "
-                + $"{string.Join(", ", versions.TakeLast(10))}");
+        var lowestVersion = versions
+            .Where(version => atLeast is null || version >= atLeast)
+            .Where(version => needs.TrueForAll(need => need.Range.Satisfies(version)))
+            .OrderBy(version => version.IsPrerelease)
+            .FirstOrDefault();
+        if (lowestVersion is null)
+        {
+            var requirements = string.Join(", ", needs.Select(need => $"{need.By} needs {need.Range.PrettyPrint()}"));
+            throw new HubException($"No version of {id} fits: {requirements}. There is: {FormatNewest(versions)}");
+        }
+
+        return lowestVersion;
     }
 
     private async Task<PackageIdentity> FindRootAsync(string id, string? version, CancellationToken cancellation)
     {
-        var wanted = version is null or "latest" ? null
-            : NuGetVersion.TryParse(version, out var parsed) ? parsed
-            : throw new HubException($"'{version}' is no version, such as 1.2.0.");
-        var own = feeds.Take(pluginFeeds).ToList();
-        var (_, versions) = await VersionsOfAsync(id, own, cancellation);
+        NuGetVersion? requestedVersion = null;
+        var wantsLatest = version is null or "latest";
+        if (!wantsLatest && !NuGetVersion.TryParse(version, out requestedVersion))
+        {
+            throw new HubException($"'{version}' is no version, such as 1.2.0.");
+        }
+
+        var rootFeeds = feeds.Take(pluginFeeds).ToList();
+        var (_, versions) = await VersionsOfAsync(id, rootFeeds, cancellation);
         if (versions.Count == 0)
         {
-            throw new HubException($"There is no package {id} in {string.Join(", ", own.Select(feed => feed.Name))}. Try: milena connect search");
+            throw new HubException($"There is no package {id} in {string.Join(", ", rootFeeds.Select(feed => feed.Name))}. Try: milena connect search");
         }
 
-        var found = wanted is null ? versions.OrderBy(getVersion => !getVersion.IsPrerelease).ThenBy(getVersion => getVersion)
-            .Last() : versions.Find(getVersion => getVersion == wanted);
-        return new PackageIdentity(
-            id, found ?? throw new HubException($"{id} has no version {wanted}. There is: {string.Join(", ", versions.TakeLast(10))}"));
+        if (wantsLatest)
+        {
+            var latest = versions.OrderBy(candidate => !candidate.IsPrerelease).ThenBy(candidate => candidate).Last();
+            return new PackageIdentity(id, latest);
+        }
+
+        var match = versions.Find(candidate => candidate == requestedVersion)
+            ?? throw new HubException($"{id} has no version {requestedVersion}. There is: {FormatNewest(versions)}");
+        return new PackageIdentity(id, match);
     }
 
+    private static string FormatNewest(List<NuGetVersion> versions) => string.Join(", ", versions.TakeLast(10));
+
     private async Task<(PackageFeed? Feed, List<NuGetVersion> Versions)> VersionsOfAsync(
-        string id, IReadOnlyList<PackageFeed> among, CancellationToken cancellation)
+        string id, IReadOnlyList<PackageFeed> candidateFeeds, CancellationToken cancellation)
     {
-        if (_versions.TryGetValue(id, out var known))
+        if (_versions.TryGetValue(id, out var cached))
         {
-            return known;
+            return cached;
         }
 
-        foreach (var feed in among)
+        foreach (var feed in candidateFeeds)
         {
             if (await feed.VersionsAsync(id, cancellation) is { Count: > 0 } versions)
             {
-                return _versions[id] = (feed, versions);
+                _versions[id] = (feed, versions);
+                return (feed, versions);
             }
         }
 
-        return _versions[id] = (null, []);
+        _versions[id] = (null, []);
+        return _versions[id];
     }
 
     private async Task<ChosenPackage> GetAsync(PackageIdentity identity, CancellationToken cancellation)
@@ -137,30 +164,40 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         if (!_packages.TryGetValue(identity, out var package))
         {
             var feed = (await VersionsOfAsync(identity.Id, feeds, cancellation)).Feed!;
-            var found = await feed.DependenciesAsync(identity, cancellation);
-            var group = NuGetFrameworkUtility.GetNearest(found.DependencyGroups, Framework, dependencyGroup => dependencyGroup.TargetFramework);
-            _packages[identity] = package = new ChosenPackage(found.PackageIdentity, feed, [.. group?.Packages ?? []]);
+            var dependencyInfo = await feed.DependenciesAsync(identity, cancellation);
+            var group = NuGetFrameworkUtility.GetNearest(dependencyInfo.DependencyGroups, Framework, dependencyGroup => dependencyGroup.TargetFramework);
+            package = new ChosenPackage(dependencyInfo.PackageIdentity, feed, [.. group?.Packages ?? []]);
+            _packages[identity] = package;
         }
 
         return package;
     }
 
     /// <exception cref="HubException">The host provides the package, but in too old a version.</exception>
-    private bool IsProvided(PackageIdentity by, PackageDependency dependency)
+    private bool IsProvided(PackageIdentity dependent, PackageDependency dependency)
     {
         if (!provided.TryGetValue(dependency.Id, out var version))
         {
             return false;
         }
 
+        if (version is null)
+        {
+            return true;
+        }
+
         // The API only grows, so an upper bound does not count: three releases called themselves 0.1.0, and their plug-ins may ask for just that.
         var atLeast = new VersionRange(dependency.VersionRange.MinVersion, dependency.VersionRange.IsMinInclusive);
         // The fourth number of a version only tells builds of the same API apart.
         var build = atLeast.MinVersion?.Revision ?? 0;
-        return version is null || atLeast.Satisfies(NuGetVersion.Parse(build == 0 ? version : $"{version}.{build}"))
-            ? true
-            : throw new HubException(
-                $"{by} needs {dependency.Id} {dependency.VersionRange.PrettyPrint()}, and this program has {version}. "
+        var providedVersion = build == 0 ? version : $"{version}.{build}";
+        if (!atLeast.Satisfies(NuGetVersion.Parse(providedVersion)))
+        {
+            throw new HubException(
+                $"{dependent} needs {dependency.Id} {dependency.VersionRange.PrettyPrint()}, and this program has {version}. "
                 + "Install another version of either.");
+        }
+
+        return true;
     }
 }

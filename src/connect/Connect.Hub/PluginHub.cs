@@ -19,13 +19,14 @@ public sealed class PluginHub : IDisposable
 
     internal PluginHub(IReadOnlyList<string> sources, IReadOnlyList<PackageSource> configured)
     {
-        var given = sources.Select(SourceOf).ToList();
-        _feeds = [.. given.Concat(configured).DistinctBy(source => source.Source).Select(source => new PackageFeed(source))];
-        GivenCount = given.Count;
+        var explicitSources = sources.Select(SourceOf).ToList();
+        _feeds = [.. explicitSources.Concat(configured).DistinctBy(source => source.Source).Select(source => new PackageFeed(source))];
+        GivenCount = explicitSources.Count > 0 ? explicitSources.Count : _feeds.Count;
     }
 
     /// <summary>
-    /// The number of explicitly given feeds. If there are any, plug-ins come only from them, and the other feeds supply dependencies.
+    /// How many of the first feeds are searched for plug-ins. If feeds are given explicitly, plug-ins come only from
+    /// them, and the other feeds supply dependencies.
     /// </summary>
     private int GivenCount { get; }
 
@@ -40,7 +41,7 @@ public sealed class PluginHub : IDisposable
     {
         var packages = new List<PluginPackage>();
         var problems = new List<FeedException>();
-        foreach (var feed in GivenCount > 0 ? _feeds.Take(GivenCount) : _feeds)
+        foreach (var feed in _feeds.Take(GivenCount))
         {
             try
             {
@@ -62,8 +63,11 @@ public sealed class PluginHub : IDisposable
     /// <exception cref="HubException">There is no such package, it is refused, or it cannot be written.</exception>
     public async Task<InstalledPlugin> InstallAsync(
         string id, string? version, PluginInstaller into, IReadOnlyDictionary<string, string?> provided, Func<string, string?> findProblem,
-        CancellationToken cancellation = default) =>
-        await into.InstallAsync(await ResolveAsync(id, version, provided, cancellation), findProblem, cancellation);
+        CancellationToken cancellation = default)
+    {
+        var packages = await ResolveAsync(id, version, provided, cancellation);
+        return await into.InstallAsync(packages, findProblem, cancellation);
+    }
 
     /// <summary>Downloads a package with all that it needs into a <see cref="PackageBundle"/>.</summary>
     /// <param name="version">Null for the newest.</param>
@@ -71,8 +75,11 @@ public sealed class PluginHub : IDisposable
     /// <param name="bundle">The file to create. After an error, the caller deletes its folder.</param>
     /// <exception cref="HubException">There is no such package, or it is refused.</exception>
     public async Task DownloadAsync(
-        string id, string? version, IReadOnlyDictionary<string, string?> provided, string bundle, CancellationToken cancellation = default) =>
-        await PackageBundle.WriteAsync(await ResolveAsync(id, version, provided, cancellation), bundle, cancellation);
+        string id, string? version, IReadOnlyDictionary<string, string?> provided, string bundle, CancellationToken cancellation = default)
+    {
+        var packages = await ResolveAsync(id, version, provided, cancellation);
+        await PackageBundle.WriteAsync(packages, bundle, cancellation);
+    }
 
     public void Dispose() => _feeds.ForEach(feed => feed.Dispose());
 
@@ -84,8 +91,9 @@ public sealed class PluginHub : IDisposable
             throw new HubException($"'{id}' is no name of a package. Try: milena connect search");
         }
 
-        var packages = await new PackageGraph(_feeds, GivenCount > 0 ? GivenCount : _feeds.Count, provided).ResolveAsync(id, version, cancellation);
-        // The name in the package's own description becomes that of a folder.
+        var packages = await new PackageGraph(_feeds, GivenCount, provided).ResolveAsync(id, version, cancellation);
+
+        // The id in the package's manifest becomes a folder name, so it must be the id that was validated.
         if (!packages[0].Identity.Id.Equals(id, StringComparison.OrdinalIgnoreCase))
         {
             throw new HubException($"{id} is refused: {packages[0].Feed.Name} gives a package of another name for it.");
@@ -98,11 +106,8 @@ public sealed class PluginHub : IDisposable
     {
         try
         {
-            return
-            [
-                .. PackageSourceProvider.LoadPackageSources(Settings.LoadDefaultSettings(Directory.GetCurrentDirectory()))
-                .Where(source => source.IsEnabled)
-            ];
+            var settings = Settings.LoadDefaultSettings(Directory.GetCurrentDirectory());
+            return [.. PackageSourceProvider.LoadPackageSources(settings).Where(source => source.IsEnabled)];
         }
         catch (NuGetConfigurationException e)
         {
@@ -110,24 +115,39 @@ public sealed class PluginHub : IDisposable
         }
     }
 
-    private static PackageSource SourceOf(string source) =>
-        Uri.TryCreate(source, UriKind.Absolute, out var address) && !address.IsFile ? FeedAt(address)
-        : Directory.Exists(source) ? new PackageSource(Path.GetFullPath(source))
-        : throw new HubException($"The source '{source}' is no address of a feed, and no folder that exists.");
+    private static PackageSource SourceOf(string source)
+    {
+        if (Uri.TryCreate(source, UriKind.Absolute, out var address) && !address.IsFile)
+        {
+            return FeedAt(address);
+        }
+
+        if (!Directory.Exists(source))
+        {
+            throw new HubException($"The source '{source}' is no address of a feed, and no folder that exists.");
+        }
+
+        return new PackageSource(Path.GetFullPath(source));
+    }
 
     /// <summary>Takes a user and a password out of the address, because messages name it.</summary>
     private static PackageSource FeedAt(Uri address)
     {
-        if (address.UserInfo.Split(':', 2) is not [{ Length: > 0 } user, .. var password])
+        var url = address.OriginalString;
+        if (address.UserInfo.Length > 0)
         {
-            return new PackageSource(Plain(address)) { AllowInsecureConnections = true };
+            url = new UriBuilder(address) { UserName = "", Password = "" }.Uri.AbsoluteUri;
         }
 
-        var login = new PackageSourceCredential(
-            Plain(address), Uri.UnescapeDataString(user), Uri.UnescapeDataString(string.Concat(password)), isPasswordClearText: true, "basic");
-        return new PackageSource(Plain(address)) { AllowInsecureConnections = true, Credentials = login };
+        var source = new PackageSource(url) { AllowInsecureConnections = true };
+        var userInfo = address.UserInfo.Split(':', 2);
+        if (userInfo[0].Length > 0)
+        {
+            var user = Uri.UnescapeDataString(userInfo[0]);
+            var password = userInfo.Length > 1 ? Uri.UnescapeDataString(userInfo[1]) : "";
+            source.Credentials = new PackageSourceCredential(url, user, password, isPasswordClearText: true, "basic");
+        }
 
-        static string Plain(Uri address) =>
-            address.UserInfo.Length == 0 ? address.OriginalString : new UriBuilder(address) { UserName = "", Password = "" }.Uri.AbsoluteUri;
+        return source;
     }
 }

@@ -26,12 +26,21 @@ public sealed class PluginInstaller(string root)
     private const string Mark = "installing";
 
     /// <summary>The installed plug-ins, ordered by name and version. Folders that were not installed from a package are skipped.</summary>
-    public IReadOnlyList<InstalledPlugin> List() => !Directory.Exists(root) ? [] :
-    [
-        .. Directory.EnumerateDirectories(root).Where(folder => !Path.GetFileName(folder).StartsWith('.')).Select(Read).OfType<InstalledPlugin>()
+    public IReadOnlyList<InstalledPlugin> List()
+    {
+        if (!Directory.Exists(root))
+        {
+            return [];
+        }
+
+        var folders = Directory.EnumerateDirectories(root).Where(folder => !Path.GetFileName(folder).StartsWith('.'));
+        var plugins = folders
+            .Select(Read)
+            .OfType<InstalledPlugin>()
             .OrderBy(plugin => plugin.Package.Id, StringComparer.OrdinalIgnoreCase)
-            .ThenBy(plugin => NuGet.Versioning.NuGetVersion.Parse(plugin.Package.Version)),
-    ];
+            .ThenBy(plugin => NuGet.Versioning.NuGetVersion.Parse(plugin.Package.Version));
+        return [.. plugins];
+    }
 
     /// <summary>Removes one version of a plug-in, or all of them.</summary>
     /// <param name="version">Null for all.</param>
@@ -40,25 +49,26 @@ public sealed class PluginInstaller(string root)
     public IReadOnlyList<InstalledPlugin> Remove(string id, string? version)
     {
         var installed = List();
-        var found = installed.Where(
-            plugin => plugin.Package.Id.Equals(id, StringComparison.OrdinalIgnoreCase)
-                && (version is null || plugin.Package.Version == version)).ToList();
-        if (found.Count == 0)
+        var matches = installed
+            .Where(plugin => plugin.Package.Id.Equals(id, StringComparison.OrdinalIgnoreCase))
+            .Where(plugin => version is null || plugin.Package.Version == version)
+            .ToList();
+        if (matches.Count == 0)
         {
-            throw new HubException($"{id}{(version is null ? "" : $" {version}")} is not installed in {root}. "
-                + (installed.Count == 0
-                    ? "Nothing is."
-                    : $"There is: {string.Join(", ", installed.Select(plugin => $"{plugin.Package.Id} {plugin.Package.Version}"))}"));
+            var name = version is null ? id : $"{id} {version}";
+            var installedNames = installed.Select(plugin => $"{plugin.Package.Id} {plugin.Package.Version}");
+            var hint = installed.Count == 0 ? "Nothing is." : $"There is: {string.Join(", ", installedNames)}";
+            throw new HubException($"{name} is not installed in {root}. {hint}");
         }
 
-        foreach (var plugin in found)
+        foreach (var plugin in matches)
         {
             try
             {
                 // Hide the folder with one rename, so that no worker finds it half deleted.
-                var hidden = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
-                Directory.Move(plugin.Folder, hidden);
-                Directory.Delete(hidden, recursive: true);
+                var hiddenFolder = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
+                Directory.Move(plugin.Folder, hiddenFolder);
+                Directory.Delete(hiddenFolder, recursive: true);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -67,7 +77,7 @@ public sealed class PluginInstaller(string root)
             }
         }
 
-        return found;
+        return matches;
     }
 
     /// <summary>Installs a package with all that it needs, or nothing.</summary>
@@ -96,31 +106,31 @@ public sealed class PluginInstaller(string root)
         IReadOnlyList<PackageCopy> packages, string target, Func<string, string?> findProblem, CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
-        var unfinished = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
+        var stagingFolder = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
         try
         {
-            Directory.CreateDirectory(unfinished);
-            DeleteLeftovers(except: unfinished);
-            var mark = Path.Combine(unfinished, Mark);
-            await using (new FileStream(mark, FileMode.CreateNew, FileAccess.Write, FileShare.None))
+            Directory.CreateDirectory(stagingFolder);
+            DeleteLeftovers(except: stagingFolder);
+            var lockFile = Path.Combine(stagingFolder, Mark);
+            await using (new FileStream(lockFile, FileMode.CreateNew, FileAccess.Write, FileShare.None))
             {
                 foreach (var package in packages)
                 {
-                    var file = Path.Combine(unfinished, $"{Guid.NewGuid():N}.nupkg");
+                    var file = Path.Combine(stagingFolder, $"{Guid.NewGuid():N}.nupkg");
                     await package.CopyAsync(file);
-                    await UnpackAsync(package, file, unfinished, withDescription: package == packages[0], cancellation);
+                    await UnpackAsync(package, file, stagingFolder, withManifest: package == packages[0], cancellation);
                     File.Delete(file);
                 }
 
-                if (findProblem(unfinished) is { } problem)
+                if (findProblem(stagingFolder) is { } problem)
                 {
                     throw new HubException($"{identity.Id} {identity.Version} is not installed: {problem}.");
                 }
             }
 
-            File.Delete(mark);
-            DiskSync.SyncFolder(unfinished);
-            Directory.Move(unfinished, target);
+            File.Delete(lockFile);
+            DiskSync.SyncFolder(stagingFolder);
+            Directory.Move(stagingFolder, target);
             return Read(target) ?? throw new HubException($"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or PackagingException)
@@ -129,9 +139,9 @@ public sealed class PluginInstaller(string root)
         }
         finally
         {
-            if (Directory.Exists(unfinished))
+            if (Directory.Exists(stagingFolder))
             {
-                Directory.Delete(unfinished, recursive: true);
+                Directory.Delete(stagingFolder, recursive: true);
             }
         }
     }
@@ -144,7 +154,8 @@ public sealed class PluginInstaller(string root)
             {
                 if (File.Exists(Path.Combine(folder, Mark)))
                 {
-                    using var mark = new FileStream(Path.Combine(folder, Mark), FileMode.Open, FileAccess.Write, FileShare.None);
+                    // Throws while an installation holds the file.
+                    using var lockProbe = new FileStream(Path.Combine(folder, Mark), FileMode.Open, FileAccess.Write, FileShare.None);
                 }
 
                 Directory.Delete(folder, recursive: true);
@@ -156,20 +167,21 @@ public sealed class PluginInstaller(string root)
         }
     }
 
-    private static async Task UnpackAsync(PackageCopy package, string file, string folder, bool withDescription, CancellationToken cancellation)
+    private static async Task UnpackAsync(PackageCopy package, string file, string folder, bool withManifest, CancellationToken cancellation)
     {
         using var reader = new PackageArchiveReader(file);
         var files = reader.GetFiles().ToList();
-        if (files.Find(Leaves) is { } outside)
+        if (files.Find(Leaves) is { } escapingPath)
         {
-            throw new HubException($"{package.Identity} is refused: its file '{outside}' would lie outside of the plug-in's folder.");
+            throw new HubException($"{package.Identity} is refused: its file '{escapingPath}' would lie outside of the plug-in's folder.");
         }
 
         if (await reader.IsSignedAsync(cancellation))
         {
             try
             {
-                await reader.ValidateIntegrityAsync((await reader.GetPrimarySignatureAsync(cancellation))!.SignatureContent, cancellation);
+                var signature = await reader.GetPrimarySignatureAsync(cancellation);
+                await reader.ValidateIntegrityAsync(signature!.SignatureContent, cancellation);
             }
             catch (SignatureException e)
             {
@@ -177,34 +189,38 @@ public sealed class PluginInstaller(string root)
             }
         }
 
-        var capacity = BoundedStream.MaxPackage;
-        foreach (var (name, path) in MachineFiles.Choose(files)
-            .Append(
-                withDescription
-                    ? new(
-                        FileNames.AvoidDevice(package.Identity.Id + Description),
-                        files.First(item => !item.Contains('/') && item.EndsWith(Description, StringComparison.OrdinalIgnoreCase)))
-                    : default))
+        var filesToInstall = MachineFiles.Choose(files).ToList();
+        if (withManifest)
+        {
+            var manifestName = FileNames.AvoidDevice(package.Identity.Id + Description);
+            filesToInstall.Add(KeyValuePair.Create(manifestName, files.First(IsManifest)));
+        }
+
+        var remainingBytes = BoundedStream.MaxPackage;
+        foreach (var (name, path) in filesToInstall)
         {
             // If two packages have a file of the same name, the package nearer to the plug-in wins.
-            if (name is not null && !File.Exists(Path.Combine(folder, name)))
+            if (!File.Exists(Path.Combine(folder, name)))
             {
-                await using var written = File.Create(Path.Combine(folder, name));
-                await using var target = new BoundedStream(written, capacity, package.Identity.ToString());
+                await using var targetFile = File.Create(Path.Combine(folder, name));
+                await using var target = new BoundedStream(targetFile, remainingBytes, package.Identity.ToString());
                 await using var source = reader.GetStream(path);
                 await source.CopyToAsync(target, cancellation);
-                // A folder with its final name counts as whole, also after a loss of power.
-                DiskSync.SyncFile(written);
-                capacity -= target.Length;
+                // Sync before the rename: a folder with its final name must be complete even after a power loss.
+                DiskSync.SyncFile(targetFile);
+                remainingBytes -= target.Length;
             }
         }
     }
+
+    private static bool IsManifest(string path) =>
+        !path.Contains('/') && path.EndsWith(Description, StringComparison.OrdinalIgnoreCase);
 
     private static bool Leaves(string path) =>
         path.Contains('\\', StringComparison.Ordinal) || path.Contains(':', StringComparison.Ordinal) || path.StartsWith('/')
             || path.Split('/').Contains("..");
 
-    /// <returns>Null for a folder without the description of a package.</returns>
+    /// <returns>Null for a folder without a package manifest.</returns>
     private static InstalledPlugin? Read(string folder)
     {
         if (Directory.EnumerateFiles(folder, $"*{Description}").FirstOrDefault() is not { } file)
@@ -212,12 +228,12 @@ public sealed class PluginInstaller(string root)
             return null;
         }
 
-        var description = new NuspecReader(file);
-        var id = description.GetId();
-        var version = description.GetVersion().ToNormalizedString();
+        var manifest = new NuspecReader(file);
+        var id = manifest.GetId();
+        var version = manifest.GetVersion().ToNormalizedString();
         // Add the tag: a package that was installed by name need not have it.
-        var package = PluginPackage.Of(id, version, description.GetDescription(), $"{PluginPackage.Tag} {description.GetTags()}")!;
+        var package = PluginPackage.Of(id, version, manifest.GetDescription(), $"{PluginPackage.Tag} {manifest.GetTags()}")!;
         return new InstalledPlugin(
-            package.With(description.GetAuthors(), description.GetLicenseMetadata()?.License, description.GetProjectUrl()), folder);
+            package.With(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()), folder);
     }
 }

@@ -18,6 +18,7 @@ public sealed record PluginPackage(string Id, string Version, string Description
     private const string BuiltInIds = "Milena.Connectors.";
 
     private static readonly char[] Separators = [' ', ',', ';', '\t', '\r', '\n'];
+    private static readonly char[] Whitespace = [' ', '\t', '\r', '\n'];
 
     public static IReadOnlyList<string> AllKinds { get; } = ["source", "sink", "transform", "converter", "database"];
 
@@ -31,13 +32,16 @@ public sealed record PluginPackage(string Id, string Version, string Description
     /// <returns>Null for a package without the tag.</returns>
     public static PluginPackage? Of(string id, string version, string? description, string? tags)
     {
-        var all = (tags ?? "").Split(Separators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var tagSet = (tags ?? "").Split(Separators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (!tagSet.Contains(Tag))
+        {
+            return null;
+        }
+
         // Any publisher can set a tag, so also require Milena's own id prefix.
-        var isBuiltIn = all.Contains(BuiltInTag) && id.StartsWith(BuiltInIds, StringComparison.OrdinalIgnoreCase);
-        return all.Contains(Tag)
-            ? new PluginPackage(
-                id, version, OneLine(description), [.. AllKinds.Where(all.Contains)], isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community)
-            : null;
+        var isBuiltIn = tagSet.Contains(BuiltInTag) && id.StartsWith(BuiltInIds, StringComparison.OrdinalIgnoreCase);
+        var support = isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community;
+        return new PluginPackage(id, version, OneLine(description), [.. AllKinds.Where(tagSet.Contains)], support);
     }
 
     /// <summary>The same package with what its publisher says about itself. Empty texts count as none.</summary>
@@ -47,5 +51,5 @@ public sealed record PluginPackage(string Id, string Version, string Description
     private static string? OrNull(string? text) => OneLine(text) is { Length: > 0 } line ? line : null;
 
     private static string OneLine(string? text) =>
-        string.Join(' ', (text ?? "").Split(Separators[3..].Append(' ').ToArray(), StringSplitOptions.RemoveEmptyEntries));
+        string.Join(' ', (text ?? "").Split(Whitespace, StringSplitOptions.RemoveEmptyEntries));
 }

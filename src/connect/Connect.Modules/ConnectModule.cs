@@ -33,10 +33,14 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     {
         given.CheckKeys(Worker, key => ConnectOptions.CheckKey($"{Worker.Name}.", key));
         var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPath, ""));
-        return new ConnectSettings(
-            given.Section(Worker).ToDictionary(setting => setting.Key, string? (setting) => setting.Value),
-            folders.Count > 0 ? folders : [Path.Combine(SettingValues.Paths(given.DataDirectory)[0], "plugins")],
-            HubSettings.Read(given.Own))
+        var workerSettings = given.Section(Worker).ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
+        if (folders.Count == 0)
+        {
+            var firstDataDirectory = SettingValues.Paths(given.DataDirectory)[0];
+            folders = [Path.Combine(firstDataDirectory, "plugins")];
+        }
+
+        return new ConnectSettings(workerSettings, folders, HubSettings.Read(given.Own))
         {
             FileFolders = SettingValues.Paths(given.Own.GetValueOrDefault(AllowedFolders.FoldersKey, "")),
             HasStrictFolders = given.Own.Flag(AllowedFolders.StrictKey, false),
@@ -46,8 +50,8 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration)
     {
         var settings = configuration.SettingsOf<ConnectSettings>();
-        string[] hub = settings.Hub.Key is null ? [] : [HubOptions.ListTopic, HubOptions.FilesTopic];
-        return [.. settings.StateTopics, .. hub];
+        string[] hubTopics = settings.Hub.Key is null ? [] : [HubOptions.ListTopic, HubOptions.FilesTopic];
+        return [.. settings.StateTopics, .. hubTopics];
     }
 
     public override void AddTo(NodeContext node) =>
@@ -68,8 +72,11 @@ public sealed record ConnectSettings(IReadOnlyDictionary<string, string?> Worker
         : ReadStateTopics();
 
     /// <returns>Null on a node without authentication, unless its settings ask for the confinement.</returns>
-    internal AllowedFolders? FoldersOf(bool hasLogins) =>
-        hasLogins || HasStrictFolders || FileFolders.Count > 0 ? new AllowedFolders(FileFolders, HasStrictFolders) : null;
+    internal AllowedFolders? FoldersOf(bool hasLogins)
+    {
+        var isConfined = hasLogins || HasStrictFolders || FileFolders.Count > 0;
+        return isConfined ? new AllowedFolders(FileFolders, HasStrictFolders) : null;
+    }
 
     private string[] ReadStateTopics()
     {

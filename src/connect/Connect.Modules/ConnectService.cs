@@ -39,7 +39,14 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
         // Connect filters its own log, because users change its levels while the node runs.
-        var (logs, level) = Node.Logs is StandardErrorLogs own ? (own.WithAll(), own.Level) : (Node.Logs, (LogLevel?)null);
+        var logs = Node.Logs;
+        LogLevel? level = null;
+        if (logs is StandardErrorLogs nodeLogs)
+        {
+            logs = nodeLogs.WithAll();
+            level = nodeLogs.Level;
+        }
+
         Server = await ConnectServer.BindAsync(listen, CreateOptions(level), logs, Node.Http.Security);
         _client = Node.CreateClient(Name, allowTopicCreation: true);
         try
@@ -57,17 +64,32 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
     /// Stops the tasks early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither the
     /// group coordinator nor enough replicas.
     /// </summary>
-    protected override Task DrainServerAsync() => _leaving = Server?.LeaveAsync() ?? Task.CompletedTask;
+    protected override Task DrainServerAsync()
+    {
+        _leaving = Server?.LeaveAsync() ?? Task.CompletedTask;
+        return _leaving;
+    }
 
     protected override async Task StopServerAsync()
     {
-        await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (Server is not null)
+        {
+            await Server.DisposeAsync();
+        }
+
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
     }
 
     protected override async Task KillServerAsync()
     {
-        await (Server?.AbortAsync() ?? Task.CompletedTask);
+        if (Server is not null)
+        {
+            await Server.AbortAsync();
+        }
+
         await StopServerAsync();
     }
 
@@ -82,15 +104,26 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
             Folders = settings.FoldersOf(Node.Http.HasLogins),
             FindCoordinatorProblem = Node.FindCoordinatorProblem,
             FindPackages = packages.FindAsync,
-            Hub = settings.Hub.Key is not { } key ? null : new HubOptions
-            {
-                Node = Node.Cluster.NodeId,
-                // Not in plugin.path, which may be read-only or shared by several nodes. The dot hides it where that is the folder "plugins".
-                Folder = Path.Combine(Node.Configuration.FirstDirectory, "plugins", ".hub"),
-                Key = key,
-                Installers = settings.Hub.Installers,
-                Bundles = packages,
-            },
+            Hub = CreateHubOptions(packages),
+        };
+    }
+
+    private HubOptions? CreateHubOptions(NodePackages packages)
+    {
+        if (settings.Hub.Key is not { } key)
+        {
+            return null;
+        }
+
+        return new HubOptions
+        {
+            Node = Node.Cluster.NodeId,
+            // Not in plugin.path, which may be read-only or shared by several nodes. If plugin.path is this "plugins"
+            // folder, the dot keeps workers from scanning the hub's files.
+            Folder = Path.Combine(Node.Configuration.FirstDirectory, "plugins", ".hub"),
+            Key = key,
+            Installers = settings.Hub.Installers,
+            Bundles = packages,
         };
     }
 }

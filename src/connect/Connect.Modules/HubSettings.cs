@@ -13,7 +13,7 @@ public sealed class HubSettings
     private const string SecretKey = "milena.connect.hub.secret.key";
     private const string InstallersKey = "milena.connect.hub.installers";
 
-    /// <summary>Readers of the topic see signed records, and could try short keys on them.</summary>
+    /// <summary>Readers of the topic see signed records, and could find a short key by brute force.</summary>
     private const int ShortestKey = 32;
 
     /// <summary>Null on a node that takes no plug-ins from its cluster.</summary>
@@ -31,7 +31,9 @@ public sealed class HubSettings
     {
         var key = own.GetValueOrDefault(SecretKey) is { Length: > 0 } given ? given : null;
         var installers = own.Users(InstallersKey);
-        if (key?.Length < ShortestKey || (key is null && installers.Count > 0))
+        var isKeyTooShort = key is { Length: < ShortestKey };
+        var isKeyMissing = key is null && installers.Count > 0;
+        if (isKeyTooShort || isKeyMissing)
         {
             throw new StartupException(
                 $"{SecretKey} needs at least {ShortestKey} random characters, the same on all nodes: try openssl rand -hex 32.");
@@ -41,9 +43,19 @@ public sealed class HubSettings
         return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(FeedOf)] };
     }
 
-    private static string FeedOf(string feed) =>
-        !feed.Contains("://", StringComparison.Ordinal) ? Path.GetFullPath(feed)
-        : Uri.TryCreate(feed, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? feed
+    private static string FeedOf(string feed)
+    {
+        if (!feed.Contains("://", StringComparison.Ordinal))
+        {
+            return Path.GetFullPath(feed);
+        }
+
+        if (Uri.TryCreate(feed, UriKind.Absolute, out var address) && address.Scheme is "http" or "https")
+        {
+            return feed;
+        }
+
         // The value is left out, because it may have a password in it.
-        : throw new StartupException($"{FeedsKey} takes folders, and addresses that begin with https:// or http://.");
+        throw new StartupException($"{FeedsKey} takes folders, and addresses that begin with https:// or http://.");
+    }
 }

@@ -6,7 +6,7 @@ using Milena.Http;
 
 namespace Milena.Connect.Modules;
 
-/// <summary>The packages with plug-ins that a node has or could have: gives the worker what Connect.Hub can do.</summary>
+/// <summary>Adapts Connect.Hub for the worker: lists, downloads and unpacks a node's plug-in packages.</summary>
 /// <param name="pluginPath">Folders with installed plug-ins.</param>
 /// <param name="feeds">The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.</param>
 internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
@@ -21,10 +21,10 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
     {
         var installed = pluginPath.SelectMany(path => new PluginInstaller(path).List())
             .Select(plugin => Of(plugin.Package, PackageState.Installed) with { Folder = plugin.Folder });
-        List<ConnectorPackage> here = [.. _builtIn.Value, .. installed];
+        List<ConnectorPackage> localPackages = [.. _builtIn.Value, .. installed];
         if (!withFeeds)
         {
-            return new ConnectorPackages(here, []);
+            return new ConnectorPackages(localPackages, []);
         }
 
         try
@@ -32,13 +32,13 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
             using var hub = HasFeeds ? PluginHub.Only(feeds) : new PluginHub([]);
             var (packages, problems) = await hub.FindAsync(cancellation);
             // An installation takes a package from the first feed that has it.
-            var offered = packages.DistinctBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
+            var feedPackages = packages.DistinctBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
                 .Select(package => Of(package, PackageState.Available));
-            return new ConnectorPackages([.. here, .. offered], [.. problems.Select(problem => problem.Message)]);
+            return new ConnectorPackages([.. localPackages, .. feedPackages], [.. problems.Select(problem => problem.Message)]);
         }
         catch (HubException e)
         {
-            return new ConnectorPackages(here, [e.Message]);
+            return new ConnectorPackages(localPackages, [e.Message]);
         }
     }
 
@@ -65,7 +65,8 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
     {
         try
         {
-            return Of((await PackageBundle.UnpackAsync(bundle, folder, PluginFolder.FindProblem, cancellation)).Package, PackageState.Installed);
+            var plugin = await PackageBundle.UnpackAsync(bundle, folder, PluginFolder.FindProblem, cancellation);
+            return Of(plugin.Package, PackageState.Installed);
         }
         catch (HubException e)
         {
@@ -73,8 +74,11 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
         }
     }
 
-    private static RejectedException Rejection(HubException error) =>
-        new(error is FeedException ? StatusCodes.Status502BadGateway : StatusCodes.Status400BadRequest, error.Message, error);
+    private static RejectedException Rejection(HubException error)
+    {
+        var status = error is FeedException ? StatusCodes.Status502BadGateway : StatusCodes.Status400BadRequest;
+        return new RejectedException(status, error.Message, error);
+    }
 
     private static ConnectorPackage Of(PluginPackage package, PackageState state) =>
         new(package.Id, package.Version, package.Description, package.Kinds, state)

@@ -10,7 +10,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     public const string FoldersKey = "milena.connect.files.folders";
     public const string StrictKey = "milena.connect.files.strict";
 
-    /// <summary>As in Linux. More mean a loop.</summary>
+    /// <summary>Linux's limit on symbolic links in a path. A longer chain counts as a loop.</summary>
     private const int MaxLinks = 40;
 
     /// <summary>Checks settings that a user sends.</summary>
@@ -41,21 +41,27 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     /// <returns>Null for a loop of links.</returns>
     private static string? ResolveLinks(string path, int linksLeft = MaxLinks)
     {
-        var real = Path.GetPathRoot(path)!;
-        var names = path[real.Length..].Split([Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
+        var resolvedPath = Path.GetPathRoot(path)!;
+        var names = path[resolvedPath.Length..].Split([Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
         foreach (var (index, name) in names.Index())
         {
             // One name at a time, because ".." in a link's target applies after the links before it.
-            var next = Path.GetFullPath(Path.Join(real, name));
+            var next = Path.GetFullPath(Path.Join(resolvedPath, name));
             if (new FileInfo(next).LinkTarget is { } target)
             {
-                return linksLeft == 0 ? null : ResolveLinks(Path.Combine([real, target, .. names[(index + 1)..]]), linksLeft - 1);
+                if (linksLeft == 0)
+                {
+                    return null;
+                }
+
+                var remainingNames = names[(index + 1)..];
+                return ResolveLinks(Path.Combine([resolvedPath, target, .. remainingNames]), linksLeft - 1);
             }
 
-            real = next;
+            resolvedPath = next;
         }
 
-        return real;
+        return resolvedPath;
     }
 
     private static bool IsWithin(string path, string folder)
@@ -66,20 +72,23 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
 
     private IEnumerable<ConfigProblem> FindOutside(Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
-        var advice = folders.Count == 0
-            ? $"This node has none: list them in its setting {FoldersKey}."
-            : $"{FoldersKey} allows {string.Join(", ", folders)}.";
-        // A connector with invalid settings does not start.
+        var files = connector.Config
+            .Where(key => key.IsPath)
+            .SelectMany(GetPaths, (key, path) => new ConfigFile(key.Name, path));
+
+        // FindFiles needs parsed settings. Skipping it is safe, because a connector with invalid settings does not start.
         var isValid = connector.Config.Validate(settings).All(result => result.Errors.Count == 0);
-        return connector.Config.Where(key => key.IsPath).SelectMany(PathsOf, (key, path) => new ConfigFile(key.Name, path))
-            .Concat(isValid ? connector.FindFiles(connector.Config.Parse(settings)) : [])
+        if (isValid)
+        {
+            files = files.Concat(connector.FindFiles(connector.Config.Parse(settings)));
+        }
+
+        return files
             .Where(file => file.Path is null || !Allows(file.Path))
             .DistinctBy(file => file.Name)
-            .Select(file => new ConfigProblem(file.Name, file.Path is null
-                ? $"{file.Name} can reach what is outside the folders that connectors may use. docs/operate/security.md says what is allowed."
-                : $"{file.Name} is outside the folders that connectors may use. {advice}"));
+            .Select(file => new ConfigProblem(file.Name, DescribeForbiddenFile(file)));
 
-        IEnumerable<string> PathsOf(ConfigKey key)
+        IEnumerable<string> GetPaths(ConfigKey key)
         {
             var text = settings.GetValueOrDefault(key.Name) ?? key.Default ?? "";
             var paths = key.Type == ConfigType.List ? text.Split(',') : [text];
@@ -87,19 +96,47 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         }
     }
 
+    private string DescribeForbiddenFile(ConfigFile file)
+    {
+        if (file.Path is null)
+        {
+            return $"{file.Name} can reach what is outside the folders that connectors may use. docs/operate/security.md says what is allowed.";
+        }
+
+        var problem = $"{file.Name} is outside the folders that connectors may use.";
+        if (folders.Count == 0)
+        {
+            return $"{problem} This node has none: list them in its setting {FoldersKey}.";
+        }
+
+        return $"{problem} {FoldersKey} allows {string.Join(", ", folders)}.";
+    }
+
     private bool Allows(string path)
     {
         try
         {
             // .NET removes ".." before links are followed, and native drivers afterwards.
-            string[] readings = [Path.GetFullPath(path), Path.Combine(Environment.CurrentDirectory, path)];
-            return Array.TrueForAll(readings, reading => ResolveLinks(reading) is { } real
-                && folders.Any(folder => ResolveLinks(Path.GetFullPath(folder)) is { } allowed && IsWithin(real, allowed)));
+            var managedPath = Path.GetFullPath(path);
+            var nativePath = Path.Combine(Environment.CurrentDirectory, path);
+            return IsInAllowedFolder(managedPath) && IsInAllowedFolder(nativePath);
         }
         catch (Exception e) when (e is ArgumentException or IOException or UnauthorizedAccessException)
         {
             // A path that cannot be examined is not known to be inside.
             return false;
         }
+    }
+
+    private bool IsInAllowedFolder(string absolutePath)
+    {
+        if (ResolveLinks(absolutePath) is not { } resolvedPath)
+        {
+            return false;
+        }
+
+        return folders
+            .Select(folder => ResolveLinks(Path.GetFullPath(folder)))
+            .Any(folder => folder is not null && IsWithin(resolvedPath, folder));
     }
 }

@@ -15,15 +15,23 @@ public sealed record ConnectOptions
     {
         var options = new ConnectOptions();
         // A configured converter does not inherit the settings of the default converter that it replaces.
-        var defaults = options.Settings.Where(setting => !settings.Keys.Any(given => setting.Key.StartsWith($"{given}.", StringComparison.Ordinal)));
+        var mergedSettings = options.Settings.Where(setting => !HasConfiguredParent(setting.Key)).ToDictionary();
+        foreach (var (key, value) in settings)
+        {
+            mergedSettings[key] = value;
+        }
+
         return options with
         {
             Group = settings.GetValueOrDefault("group.id") ?? options.Group,
             ConfigTopic = settings.GetValueOrDefault("config.storage.topic") ?? options.ConfigTopic,
             OffsetTopic = settings.GetValueOrDefault("offset.storage.topic") ?? options.OffsetTopic,
             StatusTopic = settings.GetValueOrDefault("status.storage.topic") ?? options.StatusTopic,
-            Settings = defaults.Concat(settings).GroupBy(pair => pair.Key).ToDictionary(group => group.Key, group => group.Last().Value),
+            Settings = mergedSettings,
         };
+
+        bool HasConfiguredParent(string key) =>
+            settings.Keys.Any(parent => key.StartsWith($"{parent}.", StringComparison.Ordinal));
     }
 
     /// <summary>Checks a key of a worker in a node's configuration, where it begins with a prefix.</summary>
