@@ -12,6 +12,9 @@ namespace Milena.Connect.Runtime;
 /// </param>
 internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, bool isConfluent = false)
 {
+    /// <summary>How much of a value an error message quotes.</summary>
+    private const int MaxQuotedLength = 100;
+
     /// <exception cref="DataException">The value does not fit its schema.</exception>
     public void Write(Utf8JsonWriter json, Schema? schema, object? value)
     {
@@ -37,7 +40,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
             return;
         }
 
-        WritePhysical(json, schema, schema is null ? value : LogicalValues.ToPhysical(schema, value));
+        var physicalValue = schema is null ? value : LogicalValues.ToPhysical(schema, value);
+        WritePhysical(json, schema, physicalValue);
     }
 
     /// <param name="json">Null where a struct has no such member.</param>
@@ -59,15 +63,18 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
             return ReadPlain(value);
         }
 
-        return schema.Name == LogicalTypes.Decimal && value.ValueKind == JsonValueKind.Number
-            ? ReadDecimal(value)
-            : LogicalValues.ToLogical(schema, ReadPhysical(schema, value));
+        if (schema.Name == LogicalTypes.Decimal && value.ValueKind == JsonValueKind.Number)
+        {
+            return ReadDecimal(value);
+        }
+
+        return LogicalValues.ToLogical(schema, ReadPhysical(schema, value));
     }
 
     private static DataException TypeMismatch(Schema schema, JsonElement value) =>
         new($"Expected a value of type {schema}, but found {value.ValueKind}: {Shortened(value.GetRawText())}");
 
-    private static string Shortened(string text) => text.Length > 100 ? $"{text[..100]}…" : text;
+    private static string Shortened(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
     private static BigDecimal ReadDecimal(JsonElement value)
     {
@@ -89,7 +96,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         (SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out _),
         (SchemaType.Bytes, JsonValueKind.Number) => schema.Name == LogicalTypes.Decimal,
         (SchemaType.Array, JsonValueKind.Array) => true,
-        (SchemaType.Map, var kind) => kind == (IsObject(schema) ? JsonValueKind.Object : JsonValueKind.Array),
+        (SchemaType.Map, JsonValueKind.Object) => IsObject(schema),
+        (SchemaType.Map, JsonValueKind.Array) => !IsObject(schema),
         (SchemaType.Struct, JsonValueKind.Object) => json.EnumerateObject().All(member => schema.IndexOf(member.Name) >= 0),
         _ => false,
     };
@@ -153,17 +161,19 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
                 json.WriteEndArray();
                 break;
+            case (null, _):
+                throw new DataException($"No schema type fits a {value.GetType().Name}.");
             default:
-                throw new DataException(
-                    schema is null
-                        ? $"No schema type fits a {value.GetType().Name}."
-                        : $"Invalid type for {schema}: {value.GetType().Name}");
+                throw new DataException($"Invalid type for {schema}: {value.GetType().Name}");
         }
     }
 
+    private static bool AreEqualIgnoringOptional(Schema left, Schema right) =>
+        left.Equals(right) || left.Optional().Equals(right.Optional());
+
     private void WriteStruct(Utf8JsonWriter json, Schema? schema, Struct fields)
     {
-        if (!isConfluent && schema is not null && !schema.Equals(fields.Schema) && !schema.Optional().Equals(fields.Schema.Optional()))
+        if (!isConfluent && schema is not null && !AreEqualIgnoringOptional(schema, fields.Schema))
         {
             throw new DataException("Mismatching schema.");
         }
@@ -173,7 +183,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         {
             var field = fields.Schema.Fields[i];
             json.WritePropertyName(field.Name);
-            Write(json, field.Schema, replaceNull ? fields[i] : fields.WithoutDefault(field.Name));
+            var value = replaceNull ? fields[i] : fields.WithoutDefault(field.Name);
+            Write(json, field.Schema, value);
         }
 
         json.WriteEndObject();
@@ -182,12 +193,18 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     /// <summary>A map with non-string keys is written as a list of pairs.</summary>
     private void WriteMap(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map)
     {
-        if (schema is null ? map.Keys.All(key => key is string) : IsObject(schema))
+        var isObject = schema is null ? map.Keys.All(key => key is string) : IsObject(schema);
+        if (isObject)
         {
             json.WriteStartObject();
             foreach (var (key, value) in map)
             {
-                json.WritePropertyName(key as string ?? throw new DataException($"Invalid type for a key of {schema}: {key.GetType().Name}"));
+                if (key is not string name)
+                {
+                    throw new DataException($"Invalid type for a key of {schema}: {key.GetType().Name}");
+                }
+
+                json.WritePropertyName(name);
                 Write(json, schema?.ValueSchema, value);
             }
 
@@ -224,9 +241,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         JsonValueKind.False => false,
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Number when value.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 => value.GetDouble(),
-        JsonValueKind.Number => value.TryGetInt64(out var number)
-            ? number
-            : throw new DataException($"The number {Shortened(value.GetRawText())} is too large for int64."),
+        JsonValueKind.Number when value.TryGetInt64(out var number) => number,
+        JsonValueKind.Number => throw new DataException($"The number {Shortened(value.GetRawText())} is too large for int64."),
         JsonValueKind.Array => ReadList(null, value),
         JsonValueKind.Object => ReadObject(null, value),
         _ => throw new DataException($"There is no value in {value.ValueKind}."),
@@ -341,17 +357,31 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         var map = new Dictionary<object, object?>();
         foreach (var pair in value.EnumerateArray())
         {
-            var (key, item) = (isConfluent, pair.ValueKind) switch
-            {
-                (false, JsonValueKind.Array) when pair.GetArrayLength() == 2 => (pair[0], pair[1]),
-                (false, _) =>
-                    throw new DataException($"A map's entry has to be a list of a key and a value, and not {Shortened(pair.GetRawText())}"),
-                (_, JsonValueKind.Object) when MemberOf(pair, JsonSchemaNames.Key) is { } found => (found, MemberOf(pair, JsonSchemaNames.Value)),
-                _ => throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'."),
-            };
-            map[Read(schema.KeySchema, key) ?? throw new DataException("A map has null for a key.")] = Read(schema.ValueSchema, item);
+            var (keyJson, valueJson) = SplitMapEntry(pair);
+            var key = Read(schema.KeySchema, keyJson) ?? throw new DataException("A map has null for a key.");
+            map[key] = Read(schema.ValueSchema, valueJson);
         }
 
         return map;
+    }
+
+    private (JsonElement Key, JsonElement? Value) SplitMapEntry(JsonElement entry)
+    {
+        if (isConfluent)
+        {
+            if (entry.ValueKind != JsonValueKind.Object || MemberOf(entry, JsonSchemaNames.Key) is not { } key)
+            {
+                throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'.");
+            }
+
+            return (key, MemberOf(entry, JsonSchemaNames.Value));
+        }
+
+        if (entry.ValueKind != JsonValueKind.Array || entry.GetArrayLength() != 2)
+        {
+            throw new DataException($"A map's entry has to be a list of a key and a value, and not {Shortened(entry.GetRawText())}");
+        }
+
+        return (entry[0], entry[1]);
     }
 }

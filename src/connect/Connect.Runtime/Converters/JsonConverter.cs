@@ -75,8 +75,8 @@ public sealed class JsonConverter : PlainConverter
         _withSchemas = config.GetBoolean(WithSchemas);
         _written = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
         _read = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
-        _values = new ConnectJsonCodec(
-            config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase), config.GetBoolean(ReplaceNull));
+        var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
+        _values = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull));
         if (config.Find(SchemaContent) is { Length: > 0 } content)
         {
             try
@@ -102,25 +102,7 @@ public sealed class JsonConverter : PlainConverter
             return WriteJson(json => _values.Write(json, data.Schema, data.Value));
         }
 
-        return WriteJson(json =>
-        {
-            json.WriteStartObject();
-            json.WritePropertyName(SchemaProperty);
-            if (data.Schema is { } schema)
-            {
-                json.WriteRawValue(
-                    _written.GetOrAdd(schema, uncached => WriteJson(inner => JsonSchemas.Write(inner, uncached, _values))),
-                    skipInputValidation: true);
-            }
-            else
-            {
-                json.WriteNullValue();
-            }
-
-            json.WritePropertyName(PayloadProperty);
-            _values.Write(json, data.Schema, data.Value);
-            json.WriteEndObject();
-        });
+        return WriteJson(json => WriteEnvelope(json, data));
     }
 
     internal override SchemaAndValue Read(byte[]? bytes)
@@ -144,7 +126,9 @@ public sealed class JsonConverter : PlainConverter
                 return new SchemaAndValue(_fixedSchema, _values.Read(_fixedSchema, root));
             }
 
-            if (root.ValueKind != JsonValueKind.Object || root.GetPropertyCount() != 2 || !root.TryGetProperty(SchemaProperty, out var written)
+            var hasTwoProperties = root.ValueKind == JsonValueKind.Object && root.GetPropertyCount() == 2;
+            if (!hasTwoProperties
+                || !root.TryGetProperty(SchemaProperty, out var schemaJson)
                 || !root.TryGetProperty(PayloadProperty, out var payload))
             {
                 throw new DataException(
@@ -152,7 +136,7 @@ public sealed class JsonConverter : PlainConverter
                         + "JSON, give the converter schemas.enable=false.");
             }
 
-            var schema = _read.GetOrAdd(written.GetRawText(), ReadSchema);
+            var schema = _read.GetOrAdd(schemaJson.GetRawText(), ReadSchema);
             return new SchemaAndValue(schema, _values.Read(schema, payload));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -183,6 +167,26 @@ public sealed class JsonConverter : PlainConverter
 
         return bytes;
     }
+
+    private void WriteEnvelope(Utf8JsonWriter json, SchemaAndValue data)
+    {
+        json.WriteStartObject();
+        json.WritePropertyName(SchemaProperty);
+        if (data.Schema is { } schema)
+        {
+            json.WriteRawValue(_written.GetOrAdd(schema, SerializeSchema), skipInputValidation: true);
+        }
+        else
+        {
+            json.WriteNullValue();
+        }
+
+        json.WritePropertyName(PayloadProperty);
+        _values.Write(json, data.Schema, data.Value);
+        json.WriteEndObject();
+    }
+
+    private byte[] SerializeSchema(Schema schema) => WriteJson(json => JsonSchemas.Write(json, schema, _values));
 
     private Schema? ReadSchema(string text)
     {

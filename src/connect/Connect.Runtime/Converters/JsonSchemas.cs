@@ -75,39 +75,51 @@ internal static class JsonSchemas
             return null;
         }
 
-        if (json.ValueKind != JsonValueKind.Object || Text(json, "type") is not { } type)
+        if (json.ValueKind != JsonValueKind.Object || Text(json, "type") is not { } typeName)
         {
             throw new DataException("A schema has no \"type\".");
         }
 
-        var schema = new Schema(ByName.TryGetValue(type, out var known) ? known : throw new DataException($"Unknown schema type: {type}"))
+        if (!ByName.TryGetValue(typeName, out var type))
+        {
+            throw new DataException($"Unknown schema type: {typeName}");
+        }
+
+        var schema = new Schema(type)
         {
             IsOptional = json.TryGetProperty("optional", out var optional) && optional.ValueKind == JsonValueKind.True,
             Name = Text(json, "name"),
-            Version = json.TryGetProperty("version", out var version) && version.ValueKind == JsonValueKind.Number
-                    && version.TryGetInt32(out var number)
-                ? number
-                : null,
+            Version = FindInt32(json, "version"),
             Doc = Text(json, "doc"),
             Parameters = ReadParameters(json),
         };
         schema = schema.Type switch
         {
-            SchemaType.Array => schema with { ValueSchema = Inner("items", "The schema of an array has no \"items\".") },
+            SchemaType.Array => schema with { ValueSchema = ReadNestedSchema("items", "The schema of an array has no \"items\".") },
             SchemaType.Map => schema with
             {
-                KeySchema = Inner("keys", "The schema of a map has no \"keys\"."),
-                ValueSchema = Inner("values", "The schema of a map has no \"values\".")
+                KeySchema = ReadNestedSchema("keys", "The schema of a map has no \"keys\"."),
+                ValueSchema = ReadNestedSchema("values", "The schema of a map has no \"values\".")
             },
             SchemaType.Struct => schema with { Fields = ReadFields(json, values) },
             _ => schema,
         };
-        return json.TryGetProperty("default", out var defaultValue) && defaultValue.ValueKind != JsonValueKind.Null
-            ? schema with { Default = values.Read(schema, defaultValue) }
-            : schema;
+        if (json.TryGetProperty("default", out var defaultValue) && defaultValue.ValueKind != JsonValueKind.Null)
+        {
+            return schema with { Default = values.Read(schema, defaultValue) };
+        }
 
-        Schema Inner(string name, string problem) =>
-            (json.TryGetProperty(name, out var inner) ? Read(inner, values) : null) ?? throw new DataException(problem);
+        return schema;
+
+        Schema ReadNestedSchema(string name, string problem)
+        {
+            if (!json.TryGetProperty(name, out var nestedJson) || Read(nestedJson, values) is not { } nestedSchema)
+            {
+                throw new DataException(problem);
+            }
+
+            return nestedSchema;
+        }
     }
 
     private static void WriteInner(Utf8JsonWriter json, string name, Schema? schema, ConnectJsonCodec values)
@@ -130,25 +142,50 @@ internal static class JsonSchemas
             throw new DataException("The schema of a struct needs a list in \"fields\".");
         }
 
-        return
-        [
-            .. fields.EnumerateArray().Select(field => new Field(
-                (field.ValueKind == JsonValueKind.Object ? Text(field, "field") : null)
-                    ?? throw new DataException("A field in the schema of a struct needs its name as a text in \"field\"."),
-                Read(field, values)!)),
-        ];
+        var result = new List<Field>();
+        foreach (var field in fields.EnumerateArray())
+        {
+            if (field.ValueKind != JsonValueKind.Object || Text(field, "field") is not { } name)
+            {
+                throw new DataException("A field in the schema of a struct needs its name as a text in \"field\".");
+            }
+
+            result.Add(new Field(name, Read(field, values)!));
+        }
+
+        return result;
     }
 
-    private static ReadOnlyDictionary<string, string> ReadParameters(JsonElement json) =>
-        json.TryGetProperty("parameters", out var parameters) && parameters.ValueKind == JsonValueKind.Object
-            ? parameters.EnumerateObject()
-                .ToDictionary(
-                    property => property.Name,
-                    property => property.Value.ValueKind == JsonValueKind.String
-                        ? property.Value.GetString()!
-                        : throw new DataException("A value in the \"parameters\" of a schema is not a text."))
-                .AsReadOnly()
-            : ReadOnlyDictionary<string, string>.Empty;
+    private static ReadOnlyDictionary<string, string> ReadParameters(JsonElement json)
+    {
+        if (!json.TryGetProperty("parameters", out var parameters) || parameters.ValueKind != JsonValueKind.Object)
+        {
+            return ReadOnlyDictionary<string, string>.Empty;
+        }
+
+        var result = new Dictionary<string, string>();
+        foreach (var property in parameters.EnumerateObject())
+        {
+            if (property.Value.ValueKind != JsonValueKind.String)
+            {
+                throw new DataException("A value in the \"parameters\" of a schema is not a text.");
+            }
+
+            result.Add(property.Name, property.Value.GetString()!);
+        }
+
+        return result.AsReadOnly();
+    }
+
+    private static int? FindInt32(JsonElement json, string name)
+    {
+        if (!json.TryGetProperty(name, out var member) || member.ValueKind != JsonValueKind.Number)
+        {
+            return null;
+        }
+
+        return member.TryGetInt32(out var number) ? number : null;
+    }
 
     private static string? Text(JsonElement json, string name) =>
         json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() : null;

@@ -8,16 +8,15 @@ internal static class LogicalValues
 {
     /// <summary>Converts a logical value to its underlying type. Other values are returned unchanged.</summary>
     /// <exception cref="DataException">The value is not of the schema's logical type.</exception>
-    public static object ToPhysical(Schema schema, object value) => schema.Name switch
+    public static object ToPhysical(Schema schema, object value) => (schema.Name, value) switch
     {
-        LogicalTypes.Decimal => value is BigDecimal number
-            ? number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true)
-            : throw Wrong(schema, value),
-        LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp when LogicalTypes.IsWide(schema, value) => value,
-        LogicalTypes.Date =>
-            value is DateOnly date ? date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber : throw Wrong(schema, value),
-        LogicalTypes.Time => value is TimeOnly time ? (int)(time.Ticks / TimeSpan.TicksPerMillisecond) : throw Wrong(schema, value),
-        LogicalTypes.Timestamp => value is DateTime moment ? MillisecondsOf(moment) : throw Wrong(schema, value),
+        (LogicalTypes.Decimal, BigDecimal number) =>
+            number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true),
+        (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) when LogicalTypes.IsWide(schema, value) => value,
+        (LogicalTypes.Date, DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
+        (LogicalTypes.Time, TimeOnly time) => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
+        (LogicalTypes.Timestamp, DateTime moment) => MillisecondsOf(moment),
+        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw Wrong(schema, value),
         _ => value,
     };
 

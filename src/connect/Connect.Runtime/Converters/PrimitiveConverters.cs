@@ -23,17 +23,30 @@ public abstract class PrimitiveConverter<T> : PlainConverter
             return null;
         }
 
+        if (data.Value is not T value)
+        {
+            throw new DataException($"The converter writes {TypeName}, and the value is a {data.Value.GetType().Name}.");
+        }
+
         var bytes = new byte[_size];
-        Write(bytes, data.Value as T? ?? throw new DataException(
-            $"The converter writes {TypeName}, and the value is a {data.Value.GetType().Name}."));
+        Write(bytes, value);
         return bytes;
     }
 
-    internal sealed override SchemaAndValue Read(byte[]? bytes) => new(
-        _schema,
-        bytes is null ? null
-            : bytes.Length == _size ? Read(bytes)
-            : throw new DataException($"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}"));
+    internal sealed override SchemaAndValue Read(byte[]? bytes)
+    {
+        if (bytes is null)
+        {
+            return new SchemaAndValue(_schema, null);
+        }
+
+        if (bytes.Length != _size)
+        {
+            throw new DataException($"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}");
+        }
+
+        return new SchemaAndValue(_schema, Read(bytes.AsSpan()));
+    }
 
     private protected abstract void Write(Span<byte> bytes, T value);
 

@@ -32,7 +32,8 @@ public sealed class AvroConverter() : SchemaConverter(
     public override void Start(ConfigValues config, bool isKey)
     {
         base.Start(config, isKey);
-        (_isEnhanced, _hasMetaData) = (config.GetBoolean(Enhanced), config.GetBoolean(MetaData));
+        _isEnhanced = config.GetBoolean(Enhanced);
+        _hasMetaData = config.GetBoolean(MetaData);
         _keepsNulls = config.GetBoolean(KeepNulls);
     }
 

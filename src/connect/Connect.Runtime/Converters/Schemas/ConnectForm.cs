@@ -5,7 +5,7 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Connect's values, for one codec.</summary>
+/// <summary>Tells a codec how to create and inspect values of Connect's data model. Each codec has its own.</summary>
 /// <remarks>Call <see cref="SchemaOf"/> with the codec's type before reading. After that the form is safe for several threads.</remarks>
 internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 {
@@ -15,20 +15,35 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     private readonly Dictionary<IReadOnlyList<DataField>, Schema> _structs = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>The digits of a decimal.</summary>
-    public static int PrecisionOf(Schema schema) => DataType.PrecisionOf(
-        int.TryParse(schema.Parameters.GetValueOrDefault(ConnectNames.Precision), CultureInfo.InvariantCulture, out var stated) ? stated : null);
-
-    /// <summary>The value with each <see cref="FarTime"/> in it marked. Those within structs are marked when their fields are taken.</summary>
-    public static object? Marked(Schema schema, object? value) => value is null or string || !HasTimes(schema) ? value : value switch
+    public static int PrecisionOf(Schema schema)
     {
-        int or long when LogicalTypes.IsWide(schema, value) => new FarTime(
-            schema.Name == LogicalTypes.Date ? DataKind.Date : schema.Name == LogicalTypes.Time ? DataKind.Time : DataKind.Timestamp,
-            value as int? ?? (long)value),
-        IReadOnlyDictionary<object, object?> map =>
-            map.ToDictionary(entry => Marked(schema.KeySchema!, entry.Key)!, entry => Marked(schema.ValueSchema!, entry.Value)),
-        IReadOnlyList<object?> list => list.Select(item => Marked(schema.ValueSchema!, item)).ToList(),
-        _ => value,
-    };
+        var text = schema.Parameters.GetValueOrDefault(ConnectNames.Precision);
+        int? declaredPrecision = int.TryParse(text, CultureInfo.InvariantCulture, out var digits) ? digits : null;
+        return DataType.PrecisionOf(declaredPrecision);
+    }
+
+    /// <summary>
+    /// Wraps each date or time that is held as a number in a <see cref="FarTime"/>. Those within structs are wrapped
+    /// later, by <see cref="TryGetField"/>.
+    /// </summary>
+    public static object? Marked(Schema schema, object? value)
+    {
+        if (value is null or string || !HasTimes(schema))
+        {
+            return value;
+        }
+
+        return value switch
+        {
+            int number when LogicalTypes.IsWide(schema, value) => new FarTime(GetTimeKind(schema), number),
+            long number when LogicalTypes.IsWide(schema, value) => new FarTime(GetTimeKind(schema), number),
+            IReadOnlyDictionary<object, object?> map => map.ToDictionary(
+                entry => Marked(schema.KeySchema!, entry.Key)!,
+                entry => Marked(schema.ValueSchema!, entry.Value)),
+            IReadOnlyList<object?> list => list.Select(item => Marked(schema.ValueSchema!, item)).ToList(),
+            _ => value,
+        };
+    }
 
     public Schema SchemaOf(DataType type)
     {
@@ -38,17 +53,27 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         }
 
         schema = BareSchemaOf(type);
+        var parameters = type.Parameters;
+        if (schema.Parameters.Count > 0)
+        {
+            parameters = schema.Parameters.Concat(parameters).DistinctBy(parameter => parameter.Key).ToDictionary();
+        }
+
         schema = schema with
         {
             IsOptional = type.IsOptional,
             Name = type.Name ?? schema.Name,
             Version = type.Version ?? schema.Version,
             Doc = type.Doc,
-            Parameters = schema.Parameters.Count == 0
-                ? type.Parameters
-                : schema.Parameters.Concat(type.Parameters).DistinctBy(parameter => parameter.Key).ToDictionary(),
+            Parameters = parameters,
         };
-        return _schemas[type] = type.Default is null ? schema : schema.WithDefault(type.Default());
+        if (type.Default is not null)
+        {
+            schema = schema.WithDefault(type.Default());
+        }
+
+        _schemas[type] = schema;
+        return schema;
     }
 
     public override object OfFields(DataType type, object?[] fields)
@@ -92,13 +117,21 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
         var row = (Struct)value;
-        var wanted = type.Fields[position];
+        var targetField = type.Fields[position];
         var fields = row.Schema.Fields;
         // Most structs are written with the schema that was made from their own, which spares a search by name for each field.
-        var index = position < fields.Count && fields[position].Name == wanted.Name ? position : row.Schema.IndexOf(wanted.Name);
-        field = index < 0 ? null
-            : Marked(fields[index].Schema, Rules.KeepsNulls && wanted.Type.IsOptional ? row.WithoutDefault(wanted.Name) : row[index]);
-        return index >= 0;
+        var isAtSamePosition = position < fields.Count && fields[position].Name == targetField.Name;
+        var index = isAtSamePosition ? position : row.Schema.IndexOf(targetField.Name);
+        if (index < 0)
+        {
+            field = null;
+            return false;
+        }
+
+        var keepsNull = Rules.KeepsNulls && targetField.Type.IsOptional;
+        var fieldValue = keepsNull ? row.WithoutDefault(targetField.Name) : row[index];
+        field = Marked(fields[index].Schema, fieldValue);
+        return true;
     }
 
     public override bool TryGetChoice(DataType type, object value, out string? name, out object? chosen)
@@ -112,7 +145,9 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
         for (var i = 0; i < choice.Schema.Fields.Count && chosen is null; i++)
         {
-            (name, chosen) = (choice.Schema.Fields[i].Name, Marked(choice.Schema.Fields[i].Schema, choice[i]));
+            var branch = choice.Schema.Fields[i];
+            chosen = Marked(branch.Schema, choice[i]);
+            name = branch.Name;
         }
 
         return true;
@@ -122,15 +157,27 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     public override DataKind? FindTime(DataType type, object value, out long number, out int ticks)
     {
-        (var kind, number, ticks) = value switch
+        ticks = 0;
+        switch (value)
         {
-            DateOnly date => (DataKind.Date, date.DayNumber - EpochDay, 0),
-            TimeOnly time => (DataKind.Time, time.Ticks / TimeSpan.TicksPerMillisecond, (int)(time.Ticks % TimeSpan.TicksPerMillisecond)),
-            DateTime moment => (DataKind.Timestamp, LogicalValues.MillisecondsOf(moment), (int)(moment.Ticks % TimeSpan.TicksPerMillisecond)),
-            FarTime far => (far.Kind, far.Number, 0),
-            _ => ((DataKind?)null, 0L, 0),
-        };
-        return kind;
+            case DateOnly date:
+                number = date.DayNumber - EpochDay;
+                return DataKind.Date;
+            case TimeOnly time:
+                number = time.Ticks / TimeSpan.TicksPerMillisecond;
+                ticks = (int)(time.Ticks % TimeSpan.TicksPerMillisecond);
+                return DataKind.Time;
+            case DateTime moment:
+                number = LogicalValues.MillisecondsOf(moment);
+                ticks = (int)(moment.Ticks % TimeSpan.TicksPerMillisecond);
+                return DataKind.Timestamp;
+            case FarTime far:
+                number = far.Number;
+                return far.Kind;
+            default:
+                number = 0;
+                return null;
+        }
     }
 
     public override bool IsDecimal(object value) => value is BigDecimal;
@@ -151,9 +198,19 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     public override string Describe(object value) =>
         value is FarTime far ? $"{far.Number} ({far.Kind})" : $"{JavaText.Of(value)} ({value.GetType().Name})";
 
-    private static bool HasTimes(Schema? schema) => schema is not null
-        && (schema.Name is LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp
-            || HasTimes(schema.ValueSchema) || HasTimes(schema.KeySchema));
+    private static DataKind GetTimeKind(Schema schema) => schema.Name switch
+    {
+        LogicalTypes.Date => DataKind.Date,
+        LogicalTypes.Time => DataKind.Time,
+        _ => DataKind.Timestamp,
+    };
+
+    private static bool HasTimes(Schema? schema) => schema switch
+    {
+        null => false,
+        { Name: LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp } => true,
+        _ => HasTimes(schema.ValueSchema) || HasTimes(schema.KeySchema),
+    };
 
     private Schema BareSchemaOf(DataType type) => type.Kind switch
     {
@@ -172,10 +229,26 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         DataKind.Timestamp => LogicalTypes.TimestampSchema,
         DataKind.List => Schema.OfArray(SchemaOf(type.Item!)),
         DataKind.Map => Schema.OfMap(SchemaOf(type.Key!), SchemaOf(type.Item!)),
-        _ => _structs.TryGetValue(type.Fields, out var known)
-            ? known
-            : _structs[type.Fields] = Schema.OfStruct(null, [.. type.Fields.Select(field => new Field(field.Name, SchemaOf(field.Type)))]),
+        _ => GetOrCreateStructSchema(type.Fields),
     };
+
+    private Schema GetOrCreateStructSchema(IReadOnlyList<DataField> fields)
+    {
+        if (_structs.TryGetValue(fields, out var schema))
+        {
+            return schema;
+        }
+
+        var connectFields = new Field[fields.Count];
+        for (var i = 0; i < fields.Count; i++)
+        {
+            connectFields[i] = new Field(fields[i].Name, SchemaOf(fields[i].Type));
+        }
+
+        schema = Schema.OfStruct(null, connectFields.AsReadOnly());
+        _structs[fields] = schema;
+        return schema;
+    }
 
     /// <summary>A date or time that Connect holds as a number. It must not be written as it is into a schema with another unit.</summary>
     private sealed record FarTime(DataKind Kind, long Number);

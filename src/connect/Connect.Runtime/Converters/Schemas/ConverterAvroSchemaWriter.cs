@@ -16,7 +16,12 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
             return schema.Parameters[AvroNames.Enum] ?? NextStructName();
         }
 
-        return schema.Type == SchemaType.Struct ? schema.Name ?? NextStructName() : null;
+        if (schema.Type == SchemaType.Struct)
+        {
+            return schema.Name ?? NextStructName();
+        }
+
+        return null;
     }
 
     protected override void Write(Utf8JsonWriter json, Schema schema)
@@ -139,7 +144,8 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
 
     private static void WriteDefault(Utf8JsonWriter json, Schema schema, object? value)
     {
-        switch (value is null ? null : LogicalValues.ToPhysical(schema, value))
+        var physicalValue = value is null ? null : LogicalValues.ToPhysical(schema, value);
+        switch (physicalValue)
         {
             case null:
                 json.WriteNullValue();
@@ -156,7 +162,12 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
             case float or double:
                 var number = JavaText.Of(value);
                 var isFinite = char.IsAsciiDigit(number[^1]);
-                json.WriteRawValue(isFinite ? number : throw new DataException($"Avro has no default of {number}."));
+                if (!isFinite)
+                {
+                    throw new DataException($"Avro has no default of {number}.");
+                }
+
+                json.WriteRawValue(number);
                 break;
             case Struct fields:
                 json.WriteStartObject();
@@ -201,8 +212,8 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
 
                 json.WriteEndArray();
                 break;
-            case var whole:
-                json.WriteNumberValue(Convert.ToInt64(whole, CultureInfo.InvariantCulture));
+            default:
+                json.WriteNumberValue(Convert.ToInt64(physicalValue, CultureInfo.InvariantCulture));
                 break;
         }
     }

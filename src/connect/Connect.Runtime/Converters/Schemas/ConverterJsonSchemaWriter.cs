@@ -24,12 +24,14 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
                 json.WriteEndObject();
             }
 
-            for (var i = 0; isChoice && i < schema.Fields.Count; i++)
+            if (isChoice)
             {
-                Write(json, schema.Fields[i].Schema with { IsOptional = false }, i);
+                for (var i = 0; i < schema.Fields.Count; i++)
+                {
+                    Write(json, schema.Fields[i].Schema with { IsOptional = false }, i);
+                }
             }
-
-            if (!isChoice)
+            else
             {
                 Write(json, schema with { IsOptional = false }, null);
             }
@@ -75,17 +77,20 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
             case SchemaType.Array:
                 json.WriteString("type", "array");
                 json.WritePropertyName("items");
-                Write(json, schema.ValueSchema ?? throw new DataException("An array's schema does not say of what."), null);
+                var itemSchema = schema.ValueSchema ?? throw new DataException("An array's schema does not say of what.");
+                Write(json, itemSchema, null);
                 break;
             case SchemaType.Map:
-                WriteMap(json, schema.KeySchema ?? throw new DataException("A map's schema does not say of what."), schema.ValueSchema!);
+                var keySchema = schema.KeySchema ?? throw new DataException("A map's schema does not say of what.");
+                WriteMap(json, keySchema, schema.ValueSchema!);
                 break;
             case SchemaType.Struct:
                 json.WriteString("type", "object");
                 WriteProperties(json, schema.Fields);
                 break;
             default:
-                json.WriteString("type", schema.Type is SchemaType.Float32 or SchemaType.Float64 ? "number" : "integer");
+                var isFloat = schema.Type is SchemaType.Float32 or SchemaType.Float64;
+                json.WriteString("type", isFloat ? "number" : "integer");
                 json.WriteString(JsonSchemaNames.Type, schema.Type.ToString().ToLowerInvariant());
                 break;
         }
