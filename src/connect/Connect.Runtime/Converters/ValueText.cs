@@ -12,22 +12,24 @@ internal static class ValueText
     public static string Write(object? value)
     {
         var text = new StringBuilder();
-        Append(text, value, isInner: false);
+        Append(text, value, isNested: false);
         return text.ToString();
     }
 
     /// <summary>Infers the type of a string. A string that matches no other type stays a string.</summary>
     public static SchemaAndValue Read(string text) => ValueTextReader.Read(text);
 
-    private static void Append(StringBuilder text, object? value, bool isInner)
+    private static void Append(StringBuilder text, object? value, bool isNested)
     {
         switch (value)
         {
-            case string or byte[]:
-                var plain = JavaText.Of(value);
-                text.Append(
-                    isInner ? $"\"{plain.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"" : plain);
+            case string or byte[] when isNested:
+                var escaped = JavaText.Of(value)
+                    .Replace("\\", "\\\\", StringComparison.Ordinal)
+                    .Replace("\"", "\\\"", StringComparison.Ordinal);
+                text.Append('"').Append(escaped).Append('"');
                 break;
+            case string or byte[]:
             case null or bool or sbyte or short or int or long or float or double or BigDecimal or DateOnly or TimeOnly or DateTime:
                 text.Append(JavaText.Of(value));
                 break;
@@ -59,11 +61,11 @@ internal static class ValueText
             isFirst = false;
             if (hasKeys)
             {
-                Append(text, key, isInner: true);
+                Append(text, key, isNested: true);
                 text.Append(':');
             }
 
-            Append(text, value, isInner: true);
+            Append(text, value, isNested: true);
         }
 
         text.Append(end);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using Milena.Connect.Api;
 
@@ -15,25 +16,12 @@ internal sealed class ValueTextReader
     /// <summary>Longer numbers stay strings, because the cost of parsing grows faster than their length.</summary>
     private const int MaxNumberLength = 1000;
 
+    /// <summary>The parser of each time format, with the length of its text. The longest comes first.</summary>
     private static readonly (int Length, Func<string, SchemaAndValue?> Read)[] Times =
     [
-        (
-            24,
-            text => DateTime.TryParseExact(
-                    text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal,
-                    out var moment)
-                ? new SchemaAndValue(LogicalTypes.TimestampSchema, moment)
-                : null),
-        (
-            13,
-            text => TimeOnly.TryParseExact(text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
-                ? new SchemaAndValue(LogicalTypes.TimeSchema, time)
-                : null),
-        (
-            10,
-            text => DateOnly.TryParseExact(text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
-                ? new SchemaAndValue(LogicalTypes.DateSchema, date)
-                : null),
+        (24, ParseTimestamp),
+        (13, ParseTimeOfDay),
+        (10, ParseDate),
     ];
 
     private static readonly SchemaType[] Widening =
@@ -50,32 +38,73 @@ internal sealed class ValueTextReader
         if (trimmed.Length > 0 && trimmed[0] is '[' or '{')
         {
             var reader = new ValueTextReader(trimmed);
-            return reader.TryReadNext(0, out var found) && reader._at == trimmed.Length ? found : new SchemaAndValue(Schema.String, text);
+            if (reader.TryReadNext(0, out var collection) && reader._at == trimmed.Length)
+            {
+                return collection;
+            }
+        }
+        else if (TryReadWord(trimmed, out var scalar))
+        {
+            return scalar;
         }
 
-        return TryReadWord(trimmed, out var word) ? word : new SchemaAndValue(Schema.String, text);
+        return new SchemaAndValue(Schema.String, text);
     }
 
     private static bool TryReadWord(string word, out SchemaAndValue value)
     {
-        value = word switch
+        value = default;
+        switch (word)
         {
-            "true" => new SchemaAndValue(Schema.Boolean, true),
-            "false" => new SchemaAndValue(Schema.Boolean, false),
-            _ => default,
-        };
-        if (value.Schema is not null || word == "null")
-        {
-            return true;
+            case "":
+                return false;
+            case "null":
+                return true;
+            case "true" or "false":
+                value = new SchemaAndValue(Schema.Boolean, word == "true");
+                return true;
         }
 
-        if (word.Length > 0 && char.IsAsciiDigit(word[0]) && ReadTime(word) is { } time)
+        var startsWithDigit = char.IsAsciiDigit(word[0]);
+        if (startsWithDigit && ReadTime(word) is { } time)
         {
             value = time;
             return true;
         }
 
-        return word.Length is > 0 and <= MaxNumberLength && (char.IsAsciiDigit(word[0]) || word[0] is '+' or '-') && TryReadNumber(word, out value);
+        var startsLikeNumber = startsWithDigit || word[0] is '+' or '-';
+        return startsLikeNumber && word.Length <= MaxNumberLength && TryReadNumber(word, out value);
+    }
+
+    private static SchemaAndValue? ParseTimestamp(string text)
+    {
+        var asUtc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
+        if (!DateTime.TryParseExact(text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, asUtc, out var moment))
+        {
+            return null;
+        }
+
+        return new SchemaAndValue(LogicalTypes.TimestampSchema, moment);
+    }
+
+    private static SchemaAndValue? ParseTimeOfDay(string text)
+    {
+        if (!TimeOnly.TryParseExact(text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        {
+            return null;
+        }
+
+        return new SchemaAndValue(LogicalTypes.TimeSchema, time);
+    }
+
+    private static SchemaAndValue? ParseDate(string text)
+    {
+        if (!DateOnly.TryParseExact(text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
+        {
+            return null;
+        }
+
+        return new SchemaAndValue(LogicalTypes.DateSchema, date);
     }
 
     private static SchemaAndValue? ReadTime(string text) =>
@@ -90,19 +119,18 @@ internal sealed class ValueTextReader
         }
 
         // 5.0 and 5E1 are whole numbers as well.
-        var whole = number.Scale <= 0 || (number.Unscaled % System.Numerics.BigInteger.Pow(10, number.Scale)).IsZero
-            ? number.WithScale(0).Unscaled
-            : (System.Numerics.BigInteger?)null;
-        var single = float.Parse(word, CultureInfo.InvariantCulture);
-        var precise = double.Parse(word, CultureInfo.InvariantCulture);
-        value = whole switch
+        var isInteger = number.Scale <= 0 || (number.Unscaled % BigInteger.Pow(10, number.Scale)).IsZero;
+        BigInteger? asInteger = isInteger ? number.WithScale(0).Unscaled : null;
+        var asFloat = float.Parse(word, CultureInfo.InvariantCulture);
+        var asDouble = double.Parse(word, CultureInfo.InvariantCulture);
+        value = asInteger switch
         {
             { } integer when integer >= sbyte.MinValue && integer <= sbyte.MaxValue => new SchemaAndValue(Schema.Int8, (sbyte)integer),
             { } integer when integer >= short.MinValue && integer <= short.MaxValue => new SchemaAndValue(Schema.Int16, (short)integer),
             { } integer when integer >= int.MinValue && integer <= int.MaxValue => new SchemaAndValue(Schema.Int32, (int)integer),
             { } integer when integer >= long.MinValue && integer <= long.MaxValue => new SchemaAndValue(Schema.Int64, (long)integer),
-            _ when number.Scale != 0 && float.IsFinite(single) => new SchemaAndValue(Schema.Float32, single),
-            _ when number.Scale != 0 && double.IsFinite(precise) => new SchemaAndValue(Schema.Float64, precise),
+            _ when number.Scale != 0 && float.IsFinite(asFloat) => new SchemaAndValue(Schema.Float32, asFloat),
+            _ when number.Scale != 0 && double.IsFinite(asDouble) => new SchemaAndValue(Schema.Float64, asDouble),
             _ => new SchemaAndValue(LogicalTypes.DecimalSchema(number.Scale), number),
         };
         return true;
@@ -116,23 +144,45 @@ internal sealed class ValueTextReader
             return left;
         }
 
-        var first = Array.IndexOf(Widening, left.Type);
-        var second = Array.IndexOf(Widening, right.Type);
-        return first < 0 || second < 0 || left.Name is not null || right.Name is not null ? null : first > second ? left : right;
+        var leftRank = Array.IndexOf(Widening, left.Type);
+        var rightRank = Array.IndexOf(Widening, right.Type);
+        var areNumbers = leftRank >= 0 && rightRank >= 0;
+        var hasLogicalType = left.Name is not null || right.Name is not null;
+        if (!areNumbers || hasLogicalType)
+        {
+            return null;
+        }
+
+        return leftRank > rightRank ? left : right;
     }
 
     /// <summary>Finds the common schema of a list's items, and converts the items to it.</summary>
     /// <returns>Null if they have no common schema.</returns>
     private static Schema? Align(IReadOnlyList<SchemaAndValue> items, out List<object?> values)
     {
-        var known = items.Select(item => item.Schema).OfType<Schema>().ToList();
-        var common = known.Count == 0 ? null : known.Aggregate((Schema?)known[0], (left, right) => left is null ? null : Merge(left, right));
-        values =
-        [
-            .. items.Select(
-                item => common is null || item.Value is null || item.Schema!.Type == common.Type ? item.Value : Widen(item.Value, common.Type))
-        ];
-        return common is not null && known.Count < items.Count ? common.Optional() : common;
+        var schemas = items.Select(item => item.Schema).OfType<Schema>().ToList();
+        var common = schemas.FirstOrDefault();
+        for (var i = 1; i < schemas.Count && common is not null; i++)
+        {
+            common = Merge(common, schemas[i]);
+        }
+
+        values = [.. items.Select(item => item.Value)];
+        if (common is null)
+        {
+            return null;
+        }
+
+        for (var i = 0; i < items.Count; i++)
+        {
+            if (values[i] is { } value && items[i].Schema!.Type != common.Type)
+            {
+                values[i] = Widen(value, common.Type);
+            }
+        }
+
+        var hasNulls = schemas.Count < items.Count;
+        return hasNulls ? common.Optional() : common;
     }
 
     private static object Widen(object value, SchemaType type) => type switch
@@ -184,9 +234,10 @@ internal sealed class ValueTextReader
     {
         value = default;
         List<SchemaAndValue> items = [];
-        for (_at++; !TryTake(']');)
+        _at++;
+        while (!TryTake(']'))
         {
-            if (!TryReadNext(depth + 1, out var item) || !(TryTake(',') || IsNext(']')))
+            if (!TryReadNext(depth + 1, out var item) || !TryEndItem(']'))
             {
                 return false;
             }
@@ -204,10 +255,15 @@ internal sealed class ValueTextReader
         value = default;
         List<SchemaAndValue> keys = [];
         List<SchemaAndValue> items = [];
-        for (_at++; !TryTake('}');)
+        _at++;
+        while (!TryTake('}'))
         {
-            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryTake(':') || !TryReadNext(depth + 1, out var item)
-                || !(TryTake(',') || IsNext('}')))
+            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryTake(':'))
+            {
+                return false;
+            }
+
+            if (!TryReadNext(depth + 1, out var item) || !TryEndItem('}'))
             {
                 return false;
             }
@@ -252,6 +308,9 @@ internal sealed class ValueTextReader
         _at += word.Length;
         return word.Trim();
     }
+
+    /// <summary>Consumes the comma after an item. The last item may be followed by the closing bracket instead.</summary>
+    private bool TryEndItem(char closingBracket) => TryTake(',') || IsNext(closingBracket);
 
     private bool TryTake(char expected)
     {

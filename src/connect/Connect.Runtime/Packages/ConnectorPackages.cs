@@ -5,7 +5,7 @@ namespace Milena.Connect.Runtime;
 /// <param name="State">Whether connectors can use it.</param>
 public sealed record ConnectorPackage(string Id, string Version, string Description, IReadOnlyList<string> Kinds, PackageState State)
 {
-    /// <summary>Whether it has the support of what is built in, and not that of the community.</summary>
+    /// <summary>Whether Milena supports it like a built-in package. Otherwise it has community support.</summary>
     public bool IsOfMilena { get; init; }
 
     public string? Authors { get; init; }

@@ -6,7 +6,7 @@ namespace Milena.Connect.Runtime;
 /// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
 public sealed class HubOptions
 {
-    /// <summary>The topic with the list of installed packages, and with what each node has made of it.</summary>
+    /// <summary>The topic with the list of installed packages, and with each node's report on installing them.</summary>
     public const string ListTopic = "_connect-hub";
 
     /// <summary>The topic with the files of the installed packages.</summary>

@@ -4,7 +4,7 @@ namespace Milena.Connect.Runtime;
 
 internal static class HubTopics
 {
-    /// <summary>Creates a topic of one partition, or corrects the settings of one that a client has created by asking for it.</summary>
+    /// <summary>Creates a topic of one partition, or corrects its settings if a client has auto-created it.</summary>
     /// <returns>The topic's id.</returns>
     public static async Task<Guid> PrepareAsync(
         AdminClient admin, string topic, IReadOnlyDictionary<string, string> configs, CancellationToken cancellation)
@@ -14,12 +14,14 @@ internal static class HubTopics
             await StateTopics.CreateAsync(admin, topic, 1, null, configs, cancellation);
         }
 
-        var found = await StateTopics.OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
-        foreach (var (name, value) in configs.Where(config => found.GetValueOrDefault(config.Key)?.Value != config.Value))
+        var currentConfigs = await StateTopics.OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
+        foreach (var (name, value) in configs.Where(config => currentConfigs.GetValueOrDefault(config.Key)?.Value != config.Value))
         {
             await admin.AlterConfigAsync(ConfigResource.Topic(topic), name, value, cancellation);
         }
 
-        return (await StateTopics.OnceKnownAsync(() => admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation)).Id;
+        var description = await StateTopics.OnceKnownAsync(
+            () => admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
+        return description.Id;
     }
 }

@@ -28,17 +28,8 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     {
         // Wait for the follower first: it empties the scratch folder when it starts.
         await WithinAsync(MaxWrite, LogAsync);
-        var package = await WithinAsync(MaxDownload, cancellation => shared.Folder.WithScratchAsync(async scratch =>
-        {
-            var bundle = Path.Combine(scratch, "bundle");
-            await shared.Options.Bundles.DownloadAsync(id, version, bundle, cancellation);
-            var found = await shared.Options.Bundles.UnpackAsync(bundle, Path.Combine(scratch, "unpacked"), cancellation);
-            RequireCapacity(shared.List.Packages, found.Id, found.Version);
-            return new SharedPackage(
-                found.Id, found.Version, Cut(found.Description, MaxDescription)!, found.Kinds, found.IsOfMilena, Cut(found.Authors, MaxText),
-                Cut(found.License, MaxText), found.ProjectUrl?.Length <= MaxText ? found.ProjectUrl : null, user.ToString(),
-                TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), await shared.Files.UploadAsync(bundle, cancellation));
-        }));
+        var package = await WithinAsync(MaxDownload, cancellation =>
+            shared.Folder.WithScratchAsync(scratch => CopyFromFeedAsync(id, version, user, scratch, cancellation)));
         await ChangeAsync(packages => [.. RequireCapacity(packages, package.Id, package.Version), package]);
         Installed(logger, user, package.Id, package.Version, package.Upload.Sha256);
         return package;
@@ -55,7 +46,8 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
             removed = [.. packages.Where(package => package.Is(id, version))];
             if (removed.Count == 0)
             {
-                throw new RejectedException(StatusCodes.Status404NotFound, $"{$"{id} {version}".TrimEnd()} is not installed for the cluster.");
+                var name = $"{id} {version}".TrimEnd();
+                throw new RejectedException(StatusCodes.Status404NotFound, $"{name} is not installed for the cluster.");
             }
 
             check(removed);
@@ -68,7 +60,8 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     /// <returns>The packages other than this one.</returns>
     private static List<SharedPackage> RequireCapacity(IReadOnlyList<SharedPackage> packages, string id, string version)
     {
-        if (packages.Where(package => !package.Is(id, version)).ToList() is not { Count: < MaxPackages } others)
+        var others = packages.Where(package => !package.Is(id, version)).ToList();
+        if (others.Count >= MaxPackages)
         {
             throw new RejectedException(StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
         }
@@ -77,6 +70,32 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     }
 
     private static string? Cut(string? text, int length) => text?.Length > length ? $"{text[..length]}…" : text;
+
+    /// <summary>Downloads a package's bundle, checks it by unpacking it, and uploads it to the cluster.</summary>
+    private async Task<SharedPackage> CopyFromFeedAsync(
+        string id, string? version, Principal user, string scratch, CancellationToken cancellation)
+    {
+        var bundle = Path.Combine(scratch, "bundle");
+        await shared.Options.Bundles.DownloadAsync(id, version, bundle, cancellation);
+        var package = await shared.Options.Bundles.UnpackAsync(bundle, Path.Combine(scratch, "unpacked"), cancellation);
+        RequireCapacity(shared.List.Packages, package.Id, package.Version);
+
+        var projectUrl = package.ProjectUrl is { Length: <= MaxText } ? package.ProjectUrl : null;
+        var installedAtMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        var upload = await shared.Files.UploadAsync(bundle, cancellation);
+        return new SharedPackage(
+            package.Id,
+            package.Version,
+            Cut(package.Description, MaxDescription)!,
+            package.Kinds,
+            package.IsOfMilena,
+            Cut(package.Authors, MaxText),
+            Cut(package.License, MaxText),
+            projectUrl,
+            user.ToString(),
+            installedAtMs,
+            upload);
+    }
 
     private async Task ChangeAsync(Func<IReadOnlyList<SharedPackage>, IReadOnlyList<SharedPackage>> change)
     {
@@ -95,26 +114,38 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
             }
         });
 
-        // Wait for the nodes that had the list before, so that the user's next request finds the change there. One that is down does not respond.
-        var began = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(began) < WaitForNodes && !shared.Stopping.IsCancellationRequested
-            && (!(log.Reports.GetValueOrDefault(shared.Options.Node)?.List >= after.Offset)
-                || log.Reports.Values.Any(report => report.List >= before.Offset && report.List < after.Offset)))
+        // Wait for the nodes, so that the user's next request finds the change on any of them. A node that is down
+        // never reports, hence the timeout.
+        var startedAt = TimeProvider.System.GetTimestamp();
+        while (TimeProvider.System.GetElapsedTime(startedAt) < WaitForNodes
+            && !shared.Stopping.IsCancellationRequested
+            && !HaveNodesApplied(log, before, after))
         {
             await Task.Delay(CheckInterval, CancellationToken.None);
         }
 
-        foreach (var gone in before.Packages.Except(after.Packages))
+        foreach (var removedPackage in before.Packages.Except(after.Packages))
         {
             try
             {
-                await shared.Files.DeleteAsync(gone.Upload, shared.Stopping);
+                await shared.Files.DeleteAsync(removedPackage.Upload, shared.Stopping);
             }
             catch (Exception e) when (e is ClientException or OperationCanceledException)
             {
-                NotFreed(logger, gone.Id, gone.Version, HubOptions.FilesTopic, e.Message);
+                NotFreed(logger, removedPackage.Id, removedPackage.Version, HubOptions.FilesTopic, e.Message);
             }
         }
+    }
+
+    /// <summary>Whether this node and all nodes that had the previous list have reported the new one.</summary>
+    private bool HaveNodesApplied(PackageLog log, PackageList before, PackageList after)
+    {
+        if (!log.Reports.TryGetValue(shared.Options.Node, out var ownReport) || ownReport.List < after.Offset)
+        {
+            return false;
+        }
+
+        return !log.Reports.Values.Any(report => report.List >= before.Offset && report.List < after.Offset);
     }
 
     private async Task<PackageLog> LogAsync(CancellationToken cancellation)
@@ -140,9 +171,12 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or IOException or UnauthorizedAccessException)
         {
-            var reason = e is not OperationCanceledException ? e.Message
-                : shared.Stopping.IsCancellationRequested ? "The node stops."
-                : shared.Problem ?? $"It has taken more than {limit.TotalMinutes:0} minutes.";
+            var reason = e switch
+            {
+                OperationCanceledException when shared.Stopping.IsCancellationRequested => "The node stops.",
+                OperationCanceledException => shared.Problem ?? $"It has taken more than {limit.TotalMinutes:0} minutes.",
+                _ => e.Message,
+            };
             throw new RejectedException(StatusCodes.Status503ServiceUnavailable, $"The change is not confirmed. {reason}", e);
         }
     }

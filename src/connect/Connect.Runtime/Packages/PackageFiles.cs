@@ -24,17 +24,19 @@ internal sealed class PackageFiles(MilenaClient client)
         await using var file = File.OpenRead(bundle);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var id = Guid.NewGuid().ToString("N");
-        var pieces = 0;
-        var from = await EndAsync(consumer, cancellation);
+        var pieceCount = 0;
+        var startOffset = await EndAsync(consumer, cancellation);
         while (file.Position < file.Length)
         {
             var piece = new byte[Math.Min(PieceBytes, file.Length - file.Position)];
             await file.ReadExactlyAsync(piece, cancellation);
             hash.AppendData(piece);
-            await SendAsync(producer, $"{id}/{pieces++}", piece, cancellation);
+            await SendAsync(producer, $"{id}/{pieceCount}", piece, cancellation);
+            pieceCount++;
         }
 
-        return new Upload(id, pieces, from, await EndAsync(consumer, cancellation), Convert.ToHexStringLower(hash.GetHashAndReset()));
+        var endOffset = await EndAsync(consumer, cancellation);
+        return new Upload(id, pieceCount, startOffset, endOffset, Convert.ToHexStringLower(hash.GetHashAndReset()));
     }
 
     /// <exception cref="InvalidDataException">The topic does not have the bytes that were uploaded.</exception>
@@ -44,16 +46,13 @@ internal sealed class PackageFiles(MilenaClient client)
         await using var consumer = client.CreateConsumer<string, byte[]>();
         await using var file = File.Create(bundle);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var exists = await StateTopics.FindAsync(client.Admin, HubOptions.FilesTopic, cancellation) is not null;
-        var (position, end) = !exists ? (0, 0) : (
-            Math.Max(upload.From, (await consumer.BeginningOffsetsAsync([Partition], cancellation))[Partition]),
-            Math.Min(upload.To, await EndAsync(consumer, cancellation)));
+        var (position, end) = await FindReadableRangeAsync(consumer, upload, cancellation);
         if (position < end)
         {
             consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = position });
         }
 
-        var pieces = 0;
+        var pieceCount = 0;
         var lastProgress = TimeProvider.System.GetTimestamp();
         while (position < end)
         {
@@ -61,11 +60,11 @@ internal sealed class PackageFiles(MilenaClient client)
             timeout.CancelAfter(Timeout);
             foreach (var record in await consumer.PollAsync(timeout.Token))
             {
-                if (pieces < upload.Pieces && record.Key == $"{upload.Id}/{pieces}" && record.Value is { } piece)
+                if (pieceCount < upload.Pieces && record.Key == $"{upload.Id}/{pieceCount}" && record.Value is { } piece)
                 {
                     hash.AppendData(piece);
                     await file.WriteAsync(piece, cancellation);
-                    pieces++;
+                    pieceCount++;
                 }
             }
 
@@ -92,6 +91,20 @@ internal sealed class PackageFiles(MilenaClient client)
         await HubTopics.PrepareAsync(client.Admin, HubOptions.FilesTopic, Configs, cancellation);
         await using var producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         await Task.WhenAll(Enumerable.Range(0, upload.Pieces).Select(piece => SendAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
+    }
+
+    /// <summary>The part of the upload's offset range that the topic still has; empty if the topic is missing.</summary>
+    private async Task<(long Start, long End)> FindReadableRangeAsync(
+        Consumer<string, byte[]> consumer, Upload upload, CancellationToken cancellation)
+    {
+        if (await StateTopics.FindAsync(client.Admin, HubOptions.FilesTopic, cancellation) is null)
+        {
+            return (0, 0);
+        }
+
+        var logStartOffset = (await consumer.BeginningOffsetsAsync([Partition], cancellation))[Partition];
+        var endOffset = await EndAsync(consumer, cancellation);
+        return (Math.Max(upload.From, logStartOffset), Math.Min(upload.To, endOffset));
     }
 
     private static async Task<long> EndAsync(Consumer<string, byte[]> consumer, CancellationToken cancellation) =>

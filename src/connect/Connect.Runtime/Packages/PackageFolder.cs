@@ -24,9 +24,14 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
             Directory.Delete(_scratch, recursive: true);
         }
 
+        if (!File.Exists(_copy))
+        {
+            return [];
+        }
+
         try
         {
-            return File.Exists(_copy) ? JsonSerializer.Deserialize<List<SharedPackage>>(File.ReadAllBytes(_copy), JsonSerializerOptions.Web)! : [];
+            return JsonSerializer.Deserialize<List<SharedPackage>>(File.ReadAllBytes(_copy), JsonSerializerOptions.Web)!;
         }
         catch (JsonException e)
         {
@@ -49,17 +54,17 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
     }
 
     /// <summary>Stores the list, and deletes the packages that are not in it.</summary>
-    /// <returns>The errors of folders that stay, as those in use do on Windows.</returns>
+    /// <returns>An error for each folder that cannot be removed, such as one that is in use on Windows.</returns>
     public Task<List<string>> KeepOnlyAsync(IReadOnlyList<SharedPackage> packages) => WithScratchAsync(async scratch =>
     {
-        var next = Path.Combine(scratch, "list.json");
-        await using (var file = File.Create(next))
+        var newListFile = Path.Combine(scratch, "list.json");
+        await using (var file = File.Create(newListFile))
         {
             await JsonSerializer.SerializeAsync(file, packages, JsonSerializerOptions.Web);
             DiskSync.SyncFile(file);
         }
 
-        File.Move(next, _copy, overwrite: true);
+        File.Move(newListFile, _copy, overwrite: true);
         DiskSync.SyncFolder(options.Folder);
         var errors = new List<string>();
         foreach (var folder in Directory.GetDirectories(options.Folder).Except([_scratch, .. packages.Select(PathOf)]))
@@ -79,7 +84,7 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
     });
 
     /// <summary>Gets a package from the cluster, and unpacks it.</summary>
-    /// <returns>Why that has failed; null if it has not.</returns>
+    /// <returns>The error message; null on success.</returns>
     public async Task<string?> TryAddAsync(SharedPackage package, CancellationToken cancellation)
     {
         try

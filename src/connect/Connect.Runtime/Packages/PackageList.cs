@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Milena.Connect.Runtime;
 
 /// <summary>All packages that are installed for the cluster. Each change writes the whole list.</summary>
-/// <param name="Offset">Where its writer expected it in the topic. At any other offset it does not count. -1 if there is no list.</param>
+/// <param name="Offset">The offset that its writer expected it to get. Readers ignore it at any other. -1 if there is no list.</param>
 /// <param name="Previous">The offset of the list that it replaces.</param>
 internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<SharedPackage> Packages)
 {
@@ -29,7 +29,7 @@ internal sealed record SharedPackage(
 /// <param name="To">All pieces have lower offsets.</param>
 internal sealed record Upload(string Id, int Pieces, long From, long To, string Sha256);
 
-/// <summary>What a node has made of a list.</summary>
+/// <summary>A node's result of installing the packages of a list.</summary>
 /// <param name="List">The <see cref="PackageList.Offset"/>.</param>
 /// <param name="Problems">For each <see cref="SharedPackage.FolderName"/>, why the package cannot be used; null if it is ready.</param>
 internal sealed record NodeReport(int Node, long List, IReadOnlyDictionary<string, string?> Problems);

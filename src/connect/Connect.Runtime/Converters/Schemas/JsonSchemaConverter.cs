@@ -38,9 +38,10 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     public override void Start(ConfigValues config, bool isKey)
     {
         base.Start(config, isKey);
-        _values = new ConnectJsonCodec(
-            config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase), replaceNull: true, isConfluent: true);
-        (_isOptionalUnlessRequired, _checks) = (config.GetBoolean(OptionalUnlessRequired), config.GetBoolean(FailInvalid));
+        var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
+        _values = new ConnectJsonCodec(isDecimalNumber, replaceNull: true, isConfluent: true);
+        _isOptionalUnlessRequired = config.GetBoolean(OptionalUnlessRequired);
+        _checks = config.GetBoolean(FailInvalid);
     }
 
     private protected override string Define(Schema schema) => new ConverterJsonSchemaWriter(_values).Write(schema);
@@ -99,7 +100,9 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
         using var json = new Utf8JsonWriter(text, Writing);
         _values.Write(json, schema, value);
         json.Flush();
-        using var nowhere = new Utf8JsonWriter(Stream.Null);
-        target.CreateJsonCodec().Read(text.WrittenSpan, nowhere);
+
+        // The target's codec validates while it reads; its output is not needed.
+        using var discardingWriter = new Utf8JsonWriter(Stream.Null);
+        target.CreateJsonCodec().Read(text.WrittenSpan, discardingWriter);
     }
 }

@@ -38,9 +38,18 @@ public sealed class ProtobufConverter() : SchemaConverter(
     {
         base.Start(config, isKey);
         _isEnhanced = config.GetBoolean(Enhanced);
-        _optionals = config.GetBoolean(Wrappers) ? ProtoOptionals.Wrapped
-            : config.GetBoolean(Optionals) ? ProtoOptionals.Labelled
-            : ProtoOptionals.Unmarked;
+        if (config.GetBoolean(Wrappers))
+        {
+            _optionals = ProtoOptionals.Wrapped;
+        }
+        else if (config.GetBoolean(Optionals))
+        {
+            _optionals = ProtoOptionals.Labelled;
+        }
+        else
+        {
+            _optionals = ProtoOptionals.Unmarked;
+        }
     }
 
     private protected override string Define(Schema schema) => new ProtobufDefinition(_optionals).Write(schema);

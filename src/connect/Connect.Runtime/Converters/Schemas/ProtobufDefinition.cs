@@ -26,12 +26,14 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var name = schema.Name ?? NextDefaultName();
         var dot = name.LastIndexOf('.');
         var package = dot < 0 ? "" : $"package {name[..dot]};\n";
+        var messageName = name[(dot + 1)..];
+
         // The messages of other structs are nested in the first one, so their names must not collide with its fields.
         _taken.UnionWith(schema.Fields.Select(field => field.Name));
-        _taken.Add(name[(dot + 1)..]);
+        _taken.Add(messageName);
         var fields = FieldsOf(schema);
         var imports = string.Concat(_imports.Select(import => $"import \"{import}\";\n"));
-        return $"syntax = \"proto3\";\n{package}{imports}message {name[(dot + 1)..]} {{\n{fields}{_inner}}}\n";
+        return $"syntax = \"proto3\";\n{package}{imports}message {messageName} {{\n{fields}{_inner}}}\n";
     }
 
     private string NextDefaultName() => ProtoNames.Default + (++_unnamed).ToString(CultureInfo.InvariantCulture);
@@ -39,21 +41,21 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private string FieldsOf(Schema message)
     {
         var text = new StringBuilder();
-        var used = message.Fields.SelectMany(field => IsUnion(field.Schema) ? field.Schema.Fields : [field]).Select(field => NumberOf(field.Schema))
-            .OfType<int>().ToHashSet();
-        var next = 1;
+        var allFields = message.Fields.SelectMany(field => IsUnion(field.Schema) ? field.Schema.Fields : [field]);
+        var usedNumbers = allFields.Select(field => NumberOf(field.Schema)).OfType<int>().ToHashSet();
+        var nextNumber = 1;
         foreach (var field in message.Fields)
         {
             if (!IsUnion(field.Schema))
             {
-                WriteField(field, isMember: false);
+                WriteField(field, isInOneof: false);
                 continue;
             }
 
             text.Append("oneof ").Append(field.Schema.Name![ProtoNames.Union.Length..]).Append(" {\n");
             foreach (var member in field.Schema.Fields)
             {
-                WriteField(member, isMember: true);
+                WriteField(member, isInOneof: true);
             }
 
             text.Append("}\n");
@@ -61,56 +63,55 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
 
         return text.ToString();
 
-        void WriteField(Field field, bool isMember)
+        void WriteField(Field field, bool isInOneof)
         {
-            var number = NumberOf(field.Schema);
-            while (number is null && !used.Add(next))
+            var number = NumberOf(field.Schema) ?? AllocateNumber();
+            text.Append(FormatDeclaration(field, isInOneof, number));
+        }
+
+        int AllocateNumber()
+        {
+            while (usedNumbers.Contains(nextNumber))
             {
-                next++;
+                nextNumber++;
             }
 
-            text.Append(DeclarationOf(field, isMember)(number ?? next));
+            usedNumbers.Add(nextNumber);
+            return nextNumber;
         }
     }
 
     private static bool IsUnion(Schema schema) => schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
 
     /// <summary>Schemas that come from Protobuf know the numbers of their fields.</summary>
-    private static int? NumberOf(Schema schema) =>
-        schema.Parameters.TryGetValue(ProtoNames.Tag, out var text) && int.TryParse(text, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : null;
+    private static int? NumberOf(Schema schema)
+    {
+        var tag = schema.Parameters.GetValueOrDefault(ProtoNames.Tag);
+        return int.TryParse(tag, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
 
-    private Func<int, string> DeclarationOf(Field field, bool isMember)
+    private string FormatDeclaration(Field field, bool isInOneof, int number)
     {
         var schema = field.Schema;
         var parameters = new List<(string, string)>();
         string type;
         if (schema.Type == SchemaType.Map)
         {
-            if (schema.KeySchema is not
-                {
-                    Type: SchemaType.String or SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64,
-                    Name: null
-                } key)
-            {
-                throw new DataException($"The map '{field.Name}' has keys that Protobuf cannot have: {schema.KeySchema}.");
-            }
-
-            type = $"map<{TypeOf(field.Name, key with { IsOptional = false }, [])}, "
-                + $"{TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), parameters)}>";
-
-            // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics have.
-            parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
+            type = FormatMapType(field, parameters);
         }
         else if (schema.Type == SchemaType.Array)
         {
-            type = $"repeated {TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), parameters)}";
+            var elementSchema = Single(field.Name, schema.ValueSchema!);
+            type = $"repeated {TypeOf(field.Name, elementSchema, parameters)}";
+        }
+        else if (isInOneof)
+        {
+            type = TypeOf(field.Name, schema with { IsOptional = false }, parameters);
         }
         else
         {
-            var isMarked = optionals == ProtoOptionals.Labelled && schema.IsOptional && !isMember;
-            type = (isMarked ? "optional " : "") + TypeOf(field.Name, isMember ? schema with { IsOptional = false } : schema, parameters);
+            var label = optionals == ProtoOptionals.Labelled && schema.IsOptional ? "optional " : "";
+            type = label + TypeOf(field.Name, schema, parameters);
         }
 
         if (parameters.Count > 0)
@@ -118,8 +119,28 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             _imports.Add("confluent/meta.proto");
         }
 
-        return number => string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.Write(parameters)};\n");
+        return string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.Write(parameters)};\n");
     }
+
+    private string FormatMapType(Field field, List<(string, string)> parameters)
+    {
+        var key = field.Schema.KeySchema;
+        if (key is not { Name: null } || !CanBeMapKey(key.Type))
+        {
+            throw new DataException($"The map '{field.Name}' has keys that Protobuf cannot have: {key}.");
+        }
+
+        var keyType = TypeOf(field.Name, key with { IsOptional = false }, []);
+        var valueType = TypeOf(field.Name, Single(field.Name, field.Schema.ValueSchema!), parameters);
+
+        // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics have.
+        parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
+        return $"map<{keyType}, {valueType}>";
+    }
+
+    private static bool CanBeMapKey(SchemaType type) =>
+        type is SchemaType.String or SchemaType.Boolean
+            or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64;
 
     private static Schema Single(string field, Schema schema)
     {
@@ -137,19 +158,20 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         {
             case LogicalTypes.Decimal:
                 parameters.Add((ProtoNames.Scale, LogicalTypes.ScaleOf(schema).ToString(CultureInfo.InvariantCulture)));
-                if (ConnectForm.PrecisionOf(schema) is > DataType.DefaultPrecision and var precision)
+                var precision = ConnectForm.PrecisionOf(schema);
+                if (precision > DataType.DefaultPrecision)
                 {
                     // Readers assume the default, which would be too small.
                     parameters.Add((ProtoNames.Precision, precision.ToString(CultureInfo.InvariantCulture)));
                 }
 
-                return Import("confluent/type/decimal.proto", ProtoNames.Decimal);
+                return ImportType("confluent/type/decimal.proto", ProtoNames.Decimal);
             case LogicalTypes.Date:
-                return Import("google/type/date.proto", ProtoNames.Date);
+                return ImportType("google/type/date.proto", ProtoNames.Date);
             case LogicalTypes.Time:
-                return Import("google/type/timeofday.proto", ProtoNames.TimeOfDay);
+                return ImportType("google/type/timeofday.proto", ProtoNames.TimeOfDay);
             case LogicalTypes.Timestamp:
-                return Import("google/protobuf/timestamp.proto", ProtoNames.Timestamp);
+                return ImportType("google/protobuf/timestamp.proto", ProtoNames.Timestamp);
         }
 
         if (schema.Type is SchemaType.Int8 or SchemaType.Int16)
@@ -162,18 +184,18 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         {
             SchemaType.Struct => MessageOf(field, schema),
             SchemaType.String when schema.Parameters.TryGetValue(ProtoNames.Enum, out var name) => EnumOf(name, schema),
-            SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 => Scalar("int32", "Int32Value"),
-            SchemaType.Int64 => Scalar("int64", "Int64Value"),
-            SchemaType.Float32 => Scalar("float", "FloatValue"),
-            SchemaType.Float64 => Scalar("double", "DoubleValue"),
-            SchemaType.Boolean => Scalar("bool", "BoolValue"),
-            SchemaType.String => Scalar("string", "StringValue"),
-            _ => Scalar("bytes", "BytesValue"),
+            SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 => ResolveScalar("int32", "Int32Value"),
+            SchemaType.Int64 => ResolveScalar("int64", "Int64Value"),
+            SchemaType.Float32 => ResolveScalar("float", "FloatValue"),
+            SchemaType.Float64 => ResolveScalar("double", "DoubleValue"),
+            SchemaType.Boolean => ResolveScalar("bool", "BoolValue"),
+            SchemaType.String => ResolveScalar("string", "StringValue"),
+            _ => ResolveScalar("bytes", "BytesValue"),
         };
 
-        string Scalar(string type, string wrapper) => isWrapped ? Import("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : type;
+        string ResolveScalar(string type, string wrapper) => isWrapped ? ImportType("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : type;
 
-        string Import(string file, string type)
+        string ImportType(string file, string type)
         {
             _imports.Add(file);
             return type;
@@ -182,8 +204,9 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
 
     private string MessageOf(string field, Schema schema)
     {
-        var name = schema.Name is { } full ? full[(full.LastIndexOf('.') + 1)..] : NextDefaultName();
-        if (name == field || (_taken.Contains(name) && !_types.ContainsKey(name)))
+        var name = schema.Name?.Split('.')[^1] ?? NextDefaultName();
+        var isReserved = _taken.Contains(name) && !_types.ContainsKey(name);
+        if (name == field || isReserved)
         {
             name += "Message";
         }
@@ -206,8 +229,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             {
                 if (parameter.StartsWith($"{ProtoNames.Enum}.", StringComparison.Ordinal))
                 {
-                    _inner.Append(parameter, ProtoNames.Enum.Length + 1, parameter.Length - ProtoNames.Enum.Length - 1).Append(" = ").Append(number)
-                        .Append(";\n");
+                    var symbol = parameter.AsSpan(ProtoNames.Enum.Length + 1);
+                    _inner.Append(symbol).Append(" = ").Append(number).Append(";\n");
                 }
             }
 
@@ -217,17 +240,26 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         return name;
     }
 
-    /// <summary>A type that several fields have is defined once.</summary>
+    /// <returns>False if the type is already registered: one that several fields share is defined only once.</returns>
     private bool IsNew(string name, Schema schema)
     {
-        var bare = schema with
+        var typeSchema = schema with
         {
             IsOptional = false,
             Default = null,
             Doc = null,
             Parameters = schema.Parameters.Where(parameter => parameter.Key != ProtoNames.Tag).ToDictionary()
         };
-        return _types.TryAdd(name, bare)
-            || (_types[name].Equals(bare) ? false : throw new DataException($"Two different types have the name {name}."));
+        if (_types.TryAdd(name, typeSchema))
+        {
+            return true;
+        }
+
+        if (!_types[name].Equals(typeSchema))
+        {
+            throw new DataException($"Two different types have the name {name}.");
+        }
+
+        return false;
     }
 }

@@ -37,8 +37,12 @@ internal sealed class RegistrySettings
         {
             try
             {
-                OwnClient = new SchemaRegistryClient(
-                    urls, new SchemaRegistryOptions { BasicAuth = NotEmpty(config.Find(User)), BearerToken = NotEmpty(config.Find(Token)) });
+                var options = new SchemaRegistryOptions
+                {
+                    BasicAuth = NotEmpty(config.Find(User)),
+                    BearerToken = NotEmpty(config.Find(Token)),
+                };
+                OwnClient = new SchemaRegistryClient(urls, options);
             }
             catch (Exception e) when (e is ArgumentException or UriFormatException)
             {
@@ -88,7 +92,8 @@ internal sealed class RegistrySettings
     /// <exception cref="DataException">The strategy needs a name.</exception>
     public string SubjectOf(string topic, string? name) => _strategy switch
     {
-        ByTopic => $"{topic}-{(_isKey ? "key" : "value")}",
+        ByTopic when _isKey => $"{topic}-key",
+        ByTopic => $"{topic}-value",
         _ when name is null => throw new DataException($"The subject of a schema without a name cannot be found by {_strategy}."),
         ByRecord => name,
         _ => $"{topic}-{name}",
@@ -96,12 +101,21 @@ internal sealed class RegistrySettings
 
     private static string? NotEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    private static ConfigKey StrategyKey(string name, string what) =>
-        new(name, ConfigType.Class, $"How the subject of {what} is called: after the topic, the record, or both.")
+    private static ConfigKey StrategyKey(string name, string recordPart) =>
+        new(name, ConfigType.Class, $"How the subject of {recordPart} is called: after the topic, the record, or both.")
         {
             Default = $"io.confluent.kafka.serializers.subject.{ByTopic}",
-            FindProblem = value => ((string)value).Split('.')[^1] is ByTopic or ByRecord or ByBoth
-                ? null
-                : $"It must be one of: {ByTopic}, {ByRecord}, {ByBoth}",
+            FindProblem = FindStrategyProblem,
         };
+
+    private static string? FindStrategyProblem(object className)
+    {
+        var simpleName = ((string)className).Split('.')[^1];
+        if (simpleName is ByTopic or ByRecord or ByBoth)
+        {
+            return null;
+        }
+
+        return $"It must be one of: {ByTopic}, {ByRecord}, {ByBoth}";
+    }
 }

@@ -14,6 +14,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private BoundedCache<(string Topic, Schema Schema), Slot<Target>> _targets = null!;
     private BoundedCache<(int? Id, Guid? Guid, string Message), Slot<DataReader>> _readers = null!;
     private string _header = "";
+    private string _recordPart = "";
 
     private protected SchemaConverter(params IReadOnlyList<ConfigKey> keys) => Config = [.. RegistrySettings.Keys, .. keys];
 
@@ -33,7 +34,9 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         _settings = new RegistrySettings(config, isKey);
         _registry = _settings.OwnClient ?? _workersRegistry
             ?? throw new ConfigException("schema.registry.url is missing, and the worker has no schema registry of its own.");
-        (_targets, _readers) = (new(_settings.CacheSize), new(_settings.CacheSize));
+        _targets = new(_settings.CacheSize);
+        _readers = new(_settings.CacheSize);
+        _recordPart = isKey ? "key" : "value";
         _header = isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
     }
 
@@ -58,16 +61,16 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             }
             else
             {
-                var written = new ArrayBufferWriter<byte>();
-                target.Write(data.Value, written);
-                bytes.Write(target.Rules.Run(written.WrittenMemory).Span);
+                var payload = new ArrayBufferWriter<byte>();
+                target.Write(data.Value, payload);
+                bytes.Write(target.Rules.Run(payload.WrittenMemory).Span);
             }
 
             return bytes.WrittenSpan.ToArray();
         }
-        catch (Exception e) when (Explain(e, $"The {_header[2..^10]} for the topic {topic}") is { } explained)
+        catch (Exception e) when (Explain(e, $"The {_recordPart} for the topic {topic}") is { } connectError)
         {
-            throw explained;
+            throw connectError;
         }
     }
 
@@ -79,32 +82,29 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             return default;
         }
 
-        var at = 0;
-        if (!(headers.LastOrDefault(header => header.Key == _header).Value is { } header && SchemaFrame.TryRead(header, Format, out var frame, out _))
-            && !SchemaFrame.TryRead(bytes, Format, out frame, out at))
-        {
-            throw new DataException($"{Name} cannot read a record of the topic {topic}: it does not begin with the id of a schema.");
-        }
-
+        var frame = ReadFrame(topic, headers, bytes, out var payloadStart);
         try
         {
-            var slot = _readers.GetOrAdd((frame!.Id, frame.Guid, string.Join(',', frame.MessageIndexes)), _ => new Slot<DataReader>());
+            var readerKey = (frame.Id, frame.Guid, string.Join(',', frame.MessageIndexes));
+            var slot = _readers.GetOrAdd(readerKey, _ => new Slot<DataReader>());
             if (slot.Value is not { } reader)
             {
-                var registered = Checked(
-                    frame.Id is { } id
-                        ? await _registry.GetAsync(id, cancellation: cancellation)
-                        : await _registry.GetAsync(frame.Guid!.Value, cancellation));
-                slot.Value = reader = CreateReader(registered.Schema, frame.MessageIndexes) with { Rules = DataRules.Of(registered, RuleMode.Read) };
+                var registered = Checked(await GetWriterSchemaAsync(frame, cancellation));
+                reader = CreateReader(registered.Schema, frame.MessageIndexes) with { Rules = DataRules.Of(registered, RuleMode.Read) };
+                slot.Value = reader;
             }
 
-            return new SchemaAndValue(
-                reader.Schema,
-                reader.Read(reader.Rules is null ? bytes.AsSpan(at) : reader.Rules.Run(bytes.AsMemory(at), frame.MessageIndexes).Span));
+            ReadOnlyMemory<byte> payload = bytes.AsMemory(payloadStart);
+            if (reader.Rules is not null)
+            {
+                payload = reader.Rules.Run(payload, frame.MessageIndexes);
+            }
+
+            return new SchemaAndValue(reader.Schema, reader.Read(payload.Span));
         }
-        catch (Exception e) when (Explain(e, $"A record of the topic {topic}") is { } explained)
+        catch (Exception e) when (Explain(e, $"A record of the topic {topic}") is { } connectError)
         {
-            throw explained;
+            throw connectError;
         }
     }
 
@@ -140,7 +140,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
     private static ConnectException? Explain(Exception e, string subject) => e switch
     {
-        RegistryException { ErrorCode: 0 or 408 or 429 or (>= 500 and < 600) or (>= 40800 and < 40900) or (>= 42900 and < 43000) or >= 50000 } =>
+        RegistryException registryError when IsTemporary(registryError.ErrorCode) =>
             new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
 
         // Encryption keys and the text of a rule are the same for all records.
@@ -153,12 +153,50 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         _ => null,
     };
 
+    /// <param name="errorCode">An HTTP status, or the registry's own code: a status followed by two digits.</param>
+    private static bool IsTemporary(int errorCode)
+    {
+        var isTimeout = errorCode is 408 or (>= 40800 and < 40900);
+        var isThrottled = errorCode is 429 or (>= 42900 and < 43000);
+        var isServerError = errorCode is (>= 500 and < 600) or >= 50000;
+        return errorCode == 0 || isTimeout || isThrottled || isServerError;
+    }
+
+    /// <summary>Reads the schema's id from the record's header, or else from the start of its bytes.</summary>
+    private SchemaFrame ReadFrame(
+        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[] bytes, out int payloadStart)
+    {
+        var headerValue = headers.LastOrDefault(header => header.Key == _header).Value;
+        if (headerValue is not null && SchemaFrame.TryRead(headerValue, Format, out var headerFrame, out _))
+        {
+            payloadStart = 0;
+            return headerFrame!;
+        }
+
+        if (!SchemaFrame.TryRead(bytes, Format, out var frame, out payloadStart))
+        {
+            throw new DataException($"{Name} cannot read a record of the topic {topic}: it does not begin with the id of a schema.");
+        }
+
+        return frame!;
+    }
+
+    private ValueTask<RegisteredSchema> GetWriterSchemaAsync(SchemaFrame frame, CancellationToken cancellation)
+    {
+        if (frame.Id is { } id)
+        {
+            return _registry.GetAsync(id, cancellation: cancellation);
+        }
+
+        return _registry.GetAsync(frame.Guid!.Value, cancellation);
+    }
+
     private async ValueTask<Target> FindTargetAsync(string topic, Schema schema, CancellationToken cancellation)
     {
         var slot = _targets.GetOrAdd((topic, schema), _ => new Slot<Target>());
-        if (slot.Value is { } known && !_settings.UseLatest)
+        if (slot.Value is { } cachedTarget && !_settings.UseLatest)
         {
-            return known;
+            return cachedTarget;
         }
 
         var subject = slot.Value?.Subject;
@@ -169,13 +207,10 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             subject = _settings.SubjectOf(topic, Parse(definition, schema).Name);
         }
 
-        // The registry's client remembers the newest version for a while, so that this costs no request for each record.
-        var registered = Checked(_settings.UseLatest ? await _registry.GetVersionAsync(subject, cancellation: cancellation)
-            : _settings.AutoRegister ? await _registry.RegisterAsync(subject, definition!, _settings.Normalize, cancellation)
-            : await _registry.FindAsync(subject, definition!, _settings.Normalize, cancellation));
-        if (slot.Value is { } last && last.Id == registered.Id)
+        var registered = Checked(await ResolveTargetSchemaAsync(subject, definition, cancellation));
+        if (slot.Value is { } previousTarget && previousTarget.Id == registered.Id)
         {
-            return last;
+            return previousTarget;
         }
 
         if (!_settings.UseLatest && !_settings.AutoRegister)
@@ -184,9 +219,30 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         }
 
         var frame = new ArrayBufferWriter<byte>();
-        SchemaFrame.OfId(registered.Id, Format == SchemaFormat.Protobuf ? [0] : []).Write(frame);
-        return slot.Value = new Target(
-            subject, registered.Id, frame.WrittenSpan.ToArray(), CreateWriter(schema, registered.Schema), DataRules.Of(registered, RuleMode.Write));
+        int[] messageIndexes = Format == SchemaFormat.Protobuf ? [0] : [];
+        SchemaFrame.OfId(registered.Id, messageIndexes).Write(frame);
+        var writer = CreateWriter(schema, registered.Schema);
+        var rules = DataRules.Of(registered, RuleMode.Write);
+        var target = new Target(subject, registered.Id, frame.WrittenSpan.ToArray(), writer, rules);
+        slot.Value = target;
+        return target;
+    }
+
+    private ValueTask<RegisteredSchema> ResolveTargetSchemaAsync(
+        string subject, SchemaDefinition? definition, CancellationToken cancellation)
+    {
+        if (_settings.UseLatest)
+        {
+            // The registry's client caches the newest version for a while, so this costs no request per record.
+            return _registry.GetVersionAsync(subject, cancellation: cancellation);
+        }
+
+        if (_settings.AutoRegister)
+        {
+            return _registry.RegisterAsync(subject, definition!, _settings.Normalize, cancellation);
+        }
+
+        return _registry.FindAsync(subject, definition!, _settings.Normalize, cancellation);
     }
 
     /// <summary>Users never see the derived text, so an error about a field's name is given in the terms of their schema.</summary>
@@ -196,7 +252,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         {
             return ParsedSchema.Parse(Format, definition.Text);
         }
-        catch (InvalidSchemaException e) when (FindBadName(schema) is { } name)
+        catch (InvalidSchemaException e) when (FindInvalidFieldName(schema) is { } name)
         {
             throw new DataException(
                 $"{Format} has no field '{name}': names consist of letters, digits and _, and do not begin with a digit. "
@@ -204,21 +260,42 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
                     + "A source of changes has field.name.adjustment.mode=avro for it.",
                 e);
         }
-        catch (InvalidSchemaException e) when (schema.Name is { } name && !name.Split('.').All(IsName))
+        catch (InvalidSchemaException e) when (schema.Name is { } name && !name.Split('.').All(IsValidName))
         {
             throw new DataException(
                 $"{Format} has no schema '{name}': between the dots, names consist of letters, digits and _, and do not begin with a digit. "
                     + "Rename it with the transform SetSchemaMetadata. A source of changes has schema.name.adjustment.mode=avro for it.",
                 e);
         }
-
-        static string? FindBadName(Schema? schema) => schema is null ? null
-            : schema.Fields.Select(field => IsName(field.Name) ? FindBadName(field.Schema) : field.Name).FirstOrDefault(name => name is not null)
-                ?? FindBadName(schema.ValueSchema);
-
-        static bool IsName(string name) =>
-            name is [not (>= '0' and <= '9'), ..] && name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
     }
+
+    private static string? FindInvalidFieldName(Schema? schema)
+    {
+        if (schema is null)
+        {
+            return null;
+        }
+
+        foreach (var field in schema.Fields)
+        {
+            if (!IsValidName(field.Name))
+            {
+                return field.Name;
+            }
+
+            if (FindInvalidFieldName(field.Schema) is { } nestedName)
+            {
+                return nestedName;
+            }
+        }
+
+        return FindInvalidFieldName(schema.ValueSchema);
+    }
+
+    private static bool IsValidName(string name) =>
+        !string.IsNullOrEmpty(name)
+        && !char.IsAsciiDigit(name[0])
+        && name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
 
     private RegisteredSchema Checked(RegisteredSchema registered)
     {
