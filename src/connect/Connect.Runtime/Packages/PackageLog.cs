@@ -9,9 +9,13 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Reads and writes the topic with the list of packages, until an error or the end of the topic. Thread-safe.</summary>
 /// <remarks>
-/// Write access to the topic must not be enough to install code, so a value is an HMAC-SHA256 in hexadecimal followed by JSON. The signature covers
-/// the topic's id, the record's key and the JSON, and a list names its own offset. A copy of an old list therefore counts nowhere, and of two
-/// lists that are written at once only the first counts.
+/// Write access to the topic must not be enough to install code, so each value is signed:
+/// <code>
+/// 64 bytes   HMAC-SHA256 of the topic's id, the record's key and the JSON, in hexadecimal
+/// the rest   JSON
+/// </code>
+/// A list also names its own offset. Readers therefore ignore a replayed list, and of two lists that are written at
+/// once they accept only the first.
 /// </remarks>
 internal sealed class PackageLog : IAsyncDisposable
 {
@@ -56,8 +60,11 @@ internal sealed class PackageLog : IAsyncDisposable
 
     /// <summary>Creates the topic if it is missing, and begins to read it.</summary>
     /// <param name="moved">Called after records were read.</param>
-    public static async Task<PackageLog> OpenAsync(MilenaClient client, string key, Action moved, CancellationToken cancellation) =>
-        new(client, await HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation), key, moved);
+    public static async Task<PackageLog> OpenAsync(MilenaClient client, string key, Action moved, CancellationToken cancellation)
+    {
+        var topicId = await HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
+        return new PackageLog(client, topicId, key, moved);
+    }
 
     /// <summary>Completes when all that was written before the call is read.</summary>
     /// <param name="pastOpenTransactions">As in <see cref="TopicFollower{TKey}.EndsAsync"/>. A writer needs it to know its offset.</param>
@@ -106,8 +113,9 @@ internal sealed class PackageLog : IAsyncDisposable
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(content, Json);
         byte[] value = [.. Sign(key, json), .. json];
-        return (await _producer.SendAsync(
-            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation)).Offset;
+        var delivery = await _producer.SendAsync(
+            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation);
+        return delivery.Offset;
     }
 
     private byte[] Sign(string key, ReadOnlySpan<byte> json)
@@ -136,10 +144,13 @@ internal sealed class PackageLog : IAsyncDisposable
                 _hasForeignList = false;
             }
         }
-        else if (JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report
-            && report.List >= (_reports.GetValueOrDefault(report.Node)?.List ?? -1))
+        else if (JsonSerializer.Deserialize<NodeReport>(json, Json) is { } report)
         {
-            _reports = _reports.SetItem(report.Node, report);
+            var lastReportedList = _reports.GetValueOrDefault(report.Node)?.List ?? -1;
+            if (report.List >= lastReportedList)
+            {
+                _reports = _reports.SetItem(report.Node, report);
+            }
         }
     }
 }

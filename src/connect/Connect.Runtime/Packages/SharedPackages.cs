@@ -46,12 +46,24 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
     public PackageList List => ListOf(_log);
 
     /// <summary>Why this node may differ from the others; null if nothing is known.</summary>
-    public string? Problem =>
-        _failure is { } failure ? $"Node {options.Node} cannot follow the plug-ins of the cluster: {failure}"
-        : _log is { HasForeignList: true }
-            ? $"Node {options.Node} ignores a list of plug-ins in the topic {HubOptions.ListTopic} that is not signed with its key. "
-                + "Either the nodes have different keys, or a client has written there."
-        : null;
+    public string? Problem
+    {
+        get
+        {
+            if (_failure is { } failure)
+            {
+                return $"Node {options.Node} cannot follow the plug-ins of the cluster: {failure}";
+            }
+
+            if (_log is { HasForeignList: true })
+            {
+                return $"Node {options.Node} ignores a list of plug-ins in the topic {HubOptions.ListTopic} that is not signed with its key. "
+                    + "Either the nodes have different keys, or a client has written there.";
+            }
+
+            return null;
+        }
+    }
 
     public PackageList ListOf(PackageLog? log) => log?.List ?? PackageList.None with { Packages = _kept ?? [] };
 
@@ -74,32 +86,33 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
             // Older lists must not be applied: they have packages that were removed since.
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
             _log = log;
-            PackageList? applied = null;
+            PackageList? appliedList = null;
             var pause = FirstRetry;
             var triedAt = 0L;
-            var isWhole = true;
-            var wasForeign = false;
+            var isInSync = true;
+            var hadForeignList = false;
             while (true)
             {
                 var list = ListOf(log);
-                var isNew = list.Offset != applied?.Offset;
-                if (isNew || (!isWhole && TimeProvider.System.GetElapsedTime(triedAt) >= pause))
+                var isNew = list.Offset != appliedList?.Offset;
+                var isRetryDue = !isInSync && TimeProvider.System.GetElapsedTime(triedAt) >= pause;
+                if (isNew || isRetryDue)
                 {
                     pause = isNew ? FirstRetry : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, MaxRetry.Ticks));
-                    isWhole = await ApplyAsync(log, list);
-                    applied = list;
+                    isInSync = await ApplyAsync(log, list);
+                    appliedList = list;
                     triedAt = TimeProvider.System.GetTimestamp();
                     _failure = null;
                     _ready.TrySetResult();
                 }
 
-                if (log.HasForeignList && !wasForeign)
+                if (log.HasForeignList && !hadForeignList)
                 {
                     Ignored(logger, Problem);
                 }
 
-                wasForeign = log.HasForeignList;
-                await WaitForNewsAsync(log, isWhole ? CheckInterval : FirstRetry);
+                hadForeignList = log.HasForeignList;
+                await WaitForNewsAsync(log, isInSync ? CheckInterval : FirstRetry);
             }
         }
         finally
@@ -108,10 +121,10 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         }
     }
 
-    private async Task WaitForNewsAsync(PackageLog log, TimeSpan longest)
+    private async Task WaitForNewsAsync(PackageLog log, TimeSpan timeout)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
-        waiting.CancelAfter(longest);
+        waiting.CancelAfter(timeout);
         await Task.WhenAny(_moved.Reader.WaitToReadAsync(waiting.Token).AsTask(), log.Ended);
         await waiting.CancelAsync();
         Stopping.ThrowIfCancellationRequested();
@@ -130,22 +143,22 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
     private async Task<bool> ApplyAsync(PackageLog log, PackageList list)
     {
         _kept = list.Packages;
-        var left = await Folder.KeepOnlyAsync(list.Packages);
-        left.ForEach(reason => NotRemoved(logger, reason));
+        var removalErrors = await Folder.KeepOnlyAsync(list.Packages);
+        removalErrors.ForEach(reason => NotRemoved(logger, reason));
         var problems = new Dictionary<string, string?>();
-        var isWhole = left.Count == 0;
+        var isInSync = removalErrors.Count == 0;
         foreach (var package in list.Packages)
         {
             var path = Folder.PathOf(package);
             var isNew = !Directory.Exists(path);
-            var problem = isNew ? await Folder.TryAddAsync(package, Stopping) : null;
-            isWhole &= problem is null;
-            problem ??= plugins().Folders.FirstOrDefault(folder => folder.Path == path) switch
+            string? problem = null;
+            if (isNew)
             {
-                { Problem: { } notLoaded } => notLoaded,
-                { Plugins.Count: > 0 } => null,
-                _ => "It has no plug-in with a public constructor without arguments.",
-            };
+                problem = await Folder.TryAddAsync(package, Stopping);
+                isInSync &= problem is null;
+            }
+
+            problem ??= FindLoadProblem(path);
             problems[package.FolderName] = problem?[..Math.Min(problem.Length, MaxProblemLength)];
             if (problem is not null)
             {
@@ -157,20 +170,34 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
             }
         }
 
-        if (log.Reports.GetValueOrDefault(options.Node) is not { } reported || reported.List != list.Offset
-            || !reported.Problems.ToHashSet().SetEquals(problems))
+        var isReported = log.Reports.TryGetValue(options.Node, out var lastReport)
+            && lastReport.List == list.Offset
+            && lastReport.Problems.ToHashSet().SetEquals(problems);
+        if (!isReported)
         {
             await log.ReportAsync(new NodeReport(options.Node, list.Offset, problems), Stopping);
         }
 
-        return isWhole;
+        return isInSync;
+    }
+
+    private string? FindLoadProblem(string path)
+    {
+        var pluginFolder = plugins().Folders.FirstOrDefault(folder => folder.Path == path);
+        return pluginFolder switch
+        {
+            { Problem: { } problem } => problem,
+            { Plugins.Count: > 0 } => null,
+            _ => "It has no plug-in with a public constructor without arguments.",
+        };
     }
 
     private void OnFailure(Exception error, TimeSpan pause)
     {
         if (_failure != error.Message)
         {
-            NotFollowed(logger, error is ClientException or IOException or InvalidDataException ? null : error, error.Message);
+            var isExpected = error is ClientException or IOException or InvalidDataException;
+            NotFollowed(logger, isExpected ? null : error, error.Message);
         }
 
         _failure = error.Message;

@@ -17,7 +17,9 @@ internal sealed class ConfigProviders
     /// <summary>The settings with the secrets that they refer to. References to unknown providers stay as they are.</summary>
     /// <exception cref="ConfigException">A secret is missing, or cannot be read.</exception>
     public IReadOnlyDictionary<string, string?> Resolve(IReadOnlyDictionary<string, string?> settings) =>
-        Checked(() => settings.ToDictionary(setting => setting.Key, setting => setting.Value is { } value ? _providers.Resolve(value) : null));
+        Checked(() => settings.ToDictionary(setting => setting.Key, setting => ResolveValue(setting.Value)));
+
+    private string? ResolveValue(string? value) => value is null ? null : _providers.Resolve(value);
 
     private static T Checked<T>(Func<T> work)
     {

@@ -21,7 +21,7 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
 
     internal string? Title => Type.GetCustomAttribute<DisplayNameAttribute>()?.DisplayName;
 
-    /// <summary>That of the class, or else that of its project.</summary>
+    /// <summary>The description of the class, or else that of its assembly.</summary>
     internal string? Description =>
         Type.GetCustomAttribute<DescriptionAttribute>()?.Description ?? Type.Assembly.GetCustomAttribute<AssemblyDescriptionAttribute>()?.Description;
 
@@ -31,13 +31,13 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
     {
         try
         {
-            var created = Activator.CreateInstance(Type)!;
-            if (created is Connector connector)
+            var instance = Activator.CreateInstance(Type)!;
+            if (instance is Connector connector)
             {
                 connector.Databases = Databases;
             }
 
-            return (T)created;
+            return (T)instance;
         }
         catch (Exception e)
             when (e is TargetInvocationException or TypeInitializationException or TypeLoadException or MissingMethodException or IOException
@@ -51,7 +51,8 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
     /// <summary>Null if the class is not a plug-in.</summary>
     internal static Plugin? Of(Type type)
     {
-        if (type.IsAbstract || !type.IsPublic || PluginKinds.Of(type) is not { } kind || type.GetConstructor(Type.EmptyTypes) is null)
+        var isPublicAndConcrete = type.IsPublic && !type.IsAbstract;
+        if (!isPublicAndConcrete || PluginKinds.Of(type) is not { } kind || type.GetConstructor(Type.EmptyTypes) is null)
         {
             return null;
         }
@@ -69,11 +70,14 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
     private static IEnumerable<string> WithShortForms(string name)
     {
         yield return name;
-        var simple = name[(name.LastIndexOf('.') + 1)..];
-        yield return simple;
-        foreach (var end in Ends.Where(end => simple.EndsWith(end, StringComparison.Ordinal) && simple.Length > end.Length))
+        var simpleName = name[(name.LastIndexOf('.') + 1)..];
+        yield return simpleName;
+        foreach (var suffix in Ends)
         {
-            yield return simple[..^end.Length];
+            if (simpleName.EndsWith(suffix, StringComparison.Ordinal) && simpleName.Length > suffix.Length)
+            {
+                yield return simpleName[..^suffix.Length];
+            }
         }
     }
 }

@@ -21,7 +21,7 @@ public sealed partial class PluginCatalog
     private readonly IReadOnlyList<string> _paths;
     private readonly ILogger _logger;
     private readonly Lock _looking = new();
-    private readonly Dictionary<string, (string State, PluginFolder Folder)> _loaded = [];
+    private readonly Dictionary<string, (string Fingerprint, PluginFolder Folder)> _loaded = [];
     private long _lastCheck;
     private volatile Content _now;
 
@@ -36,19 +36,17 @@ public sealed partial class PluginCatalog
     {
         _paths = paths;
         _logger = logger ?? NullLogger.Instance;
-        _builtIn =
-        [
-            .. assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes()).Select(Plugin.Of)
-                .OfType<Plugin>().Select(plugin => WithDatabases(plugin) with { IsBuiltIn = true })
-        ];
+        var types = assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes());
+        var plugins = types.Select(Plugin.Of).OfType<Plugin>();
+        _builtIn = [.. plugins.Select(plugin => WithDatabases(plugin) with { IsBuiltIn = true })];
         _now = new Content(_builtIn, []);
-        Check(atOnce: true);
+        Check(force: true);
     }
 
-    public IReadOnlyList<Plugin> All => Check(atOnce: true).Plugins;
+    public IReadOnlyList<Plugin> All => Check(force: true).Plugins;
 
     /// <summary>The plug-in folders, including those that cannot be used.</summary>
-    public IReadOnlyList<PluginFolder> Folders => Check(atOnce: true).Folders;
+    public IReadOnlyList<PluginFolder> Folders => Check(force: true).Folders;
 
     /// <param name="version">As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.</param>
     /// <returns>The newest version that is allowed; null for none.</returns>
@@ -90,27 +88,43 @@ public sealed partial class PluginCatalog
     /// <param name="noClass">The start of the message for an unknown class. The nearest and the available names are appended.</param>
     internal ConfigException Missing(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
     {
-        var all = All.Where(plugin => kinds.Contains(plugin.Kind)).ToList();
-        var others = all.Where(plugin => plugin.Names.Contains(name.Trim())).Select(plugin => plugin.Version).Distinct()
-            .OrderBy(PluginVersions.Of).ToList();
-        return new ConfigException(others.Count > 0
-            ? $"The plug-in {name} is not there in a version that fits {version}. There is: {string.Join(", ", others)}"
-            : $"{noClass}{Spelling.Suggest(name, all.SelectMany(plugin => plugin.Names))} Available are: "
-                + string.Join(", ", all.Select(plugin => plugin.ClassName).Distinct().Order(StringComparer.Ordinal)));
+        var candidates = All.Where(plugin => kinds.Contains(plugin.Kind)).ToList();
+        var otherVersions = candidates
+            .Where(plugin => plugin.Names.Contains(name.Trim()))
+            .Select(plugin => plugin.Version)
+            .Distinct()
+            .OrderBy(PluginVersions.Of)
+            .ToList();
+        if (otherVersions.Count > 0)
+        {
+            return new ConfigException(
+                $"The plug-in {name} is not there in a version that fits {version}. There is: {string.Join(", ", otherVersions)}");
+        }
+
+        var suggestion = Spelling.Suggest(name, candidates.SelectMany(plugin => plugin.Names));
+        var classNames = candidates.Select(plugin => plugin.ClassName).Distinct().Order(StringComparer.Ordinal);
+        return new ConfigException($"{noClass}{suggestion} Available are: {string.Join(", ", classNames)}");
     }
 
     /// <summary>Scans the folders again after a miss, so that a plug-in that was just installed is found.</summary>
     private Plugin? Find(PluginKind[] kinds, string name, string? version)
     {
         var versions = PluginVersions.Parse(version);
-        return In(Check(atOnce: false)) ?? (_paths.Count == 0 ? null : In(Check(atOnce: true)));
+        var match = FindIn(Check(force: false));
+        if (match is null && _paths.Count > 0)
+        {
+            match = FindIn(Check(force: true));
+        }
 
-        Plugin? In(Content content) => kinds.Select(kind => content.Find(kind, name.Trim(), versions)).FirstOrDefault(plugin => plugin is not null);
+        return match;
+
+        Plugin? FindIn(Content content) =>
+            kinds.Select(kind => content.Find(kind, name.Trim(), versions)).FirstOrDefault(plugin => plugin is not null);
     }
 
     private Plugin WithDatabases(Plugin plugin) => plugin with { Databases = CreateDatabases() };
 
-    /// <exception cref="ConfigException">A dialect cannot be created. It is thrown behind all others, so that these can still be used.</exception>
+    /// <exception cref="ConfigException">A dialect cannot be created. It is thrown last, so that the other dialects can still be used.</exception>
     private IEnumerable<DatabaseDialect> CreateDatabases()
     {
         ConfigException? failure = null;
@@ -136,29 +150,36 @@ public sealed partial class PluginCatalog
         }
     }
 
-    /// <param name="atOnce">False if a scan from the last second is good enough.</param>
-    private Content Check(bool atOnce)
+    /// <param name="force">False if a scan from the last second is good enough.</param>
+    private Content Check(bool force)
     {
-        if (_paths.Count == 0 || (!atOnce && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastCheck)) < CheckInterval))
+        var canReuseScan = !force && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastCheck)) < CheckInterval;
+        if (_paths.Count == 0 || canReuseScan)
         {
             return _now;
         }
 
         lock (_looking)
         {
-            var states = FindStates();
+            var fingerprints = FindStates();
             var isChanged = false;
-            foreach (var gone in _loaded.Keys.Where(path => !states.ContainsKey(path)).ToList())
+            foreach (var removedPath in _loaded.Keys.Where(path => !fingerprints.ContainsKey(path)).ToList())
             {
-                isChanged |= _loaded.Remove(gone);
+                _loaded.Remove(removedPath);
+                isChanged = true;
             }
 
-            foreach (var (path, state) in states.Where(state => !_loaded.TryGetValue(state.Key, out var known) || known.State != state.Value))
+            foreach (var (path, fingerprint) in fingerprints)
             {
+                if (_loaded.TryGetValue(path, out var previous) && previous.Fingerprint == fingerprint)
+                {
+                    continue;
+                }
+
                 var folder = PluginFolder.Load(path);
 
-                // A folder has the same plug-ins as the list of all: callers compare them.
-                _loaded[path] = (state, folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
+                // The folder must hold the same Plugin instances as All, because callers compare them.
+                _loaded[path] = (fingerprint, folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
                 isChanged = true;
                 Tell(folder);
             }
@@ -176,14 +197,14 @@ public sealed partial class PluginCatalog
 
     private Dictionary<string, string> FindStates()
     {
-        var states = new Dictionary<string, string>();
+        var fingerprints = new Dictionary<string, string>();
         foreach (var path in _paths)
         {
             try
             {
                 foreach (var folder in PluginFolder.Below(path))
                 {
-                    states[folder] = PluginFolder.StateOf(folder);
+                    fingerprints[folder] = PluginFolder.StateOf(folder);
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -193,7 +214,7 @@ public sealed partial class PluginCatalog
             }
         }
 
-        return states;
+        return fingerprints;
     }
 
     private void Tell(PluginFolder folder)
@@ -230,7 +251,17 @@ public sealed partial class PluginCatalog
         public List<PluginFolder> Folders => folders;
 
         /// <summary>If several classes share a short name, the first one wins. Built-in classes come first.</summary>
-        public Plugin? Find(PluginKind kind, string name, PluginVersions versions) => !_byName.TryGetValue((kind, name), out var all) ? null
-            : all.Where(plugin => plugin.ClassName == all[0].ClassName && versions.Allow(plugin)).MaxBy(PluginVersions.RankOf);
+        public Plugin? Find(PluginKind kind, string name, PluginVersions versions)
+        {
+            if (!_byName.TryGetValue((kind, name), out var candidates))
+            {
+                return null;
+            }
+
+            var className = candidates[0].ClassName;
+            return candidates
+                .Where(plugin => plugin.ClassName == className && versions.Allow(plugin))
+                .MaxBy(PluginVersions.RankOf);
+        }
     }
 }

@@ -10,17 +10,29 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
 {
     private const string Assemblies = "*.dll";
 
+    private static readonly string ApiName = typeof(Connector).Assembly.GetName().Name!;
     private static readonly Version HostVersion = typeof(Connector).Assembly.GetName().Version!;
 
     /// <summary>
     /// The plug-in folders for one entry of <c>plugin.path</c>: the entry itself if it holds assemblies, otherwise its subfolders. Subfolders whose
     /// names start with a dot are skipped.
     /// </summary>
-    public static IEnumerable<string> Below(string path) =>
-        !Directory.Exists(path) ? []
-        : Holds(path) ? [path]
-        : Directory.EnumerateDirectories(path).Where(folder => !System.IO.Path.GetFileName(folder).StartsWith('.') && Holds(folder))
+    public static IEnumerable<string> Below(string path)
+    {
+        if (!Directory.Exists(path))
+        {
+            return [];
+        }
+
+        if (Holds(path))
+        {
+            return [path];
+        }
+
+        return Directory.EnumerateDirectories(path)
+            .Where(folder => !System.IO.Path.GetFileName(folder).StartsWith('.') && Holds(folder))
             .Order(StringComparer.Ordinal);
+    }
 
     /// <summary>Inspects a folder without loading anything from it.</summary>
     /// <returns>Why it holds no plug-in that this program can load; null if it holds one.</returns>
@@ -41,9 +53,12 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
             else
             {
                 // Among several assemblies, the main one has a .deps.json file that lists its dependencies.
-                var context = new PluginLoadContext(
-                    files.Find(file => File.Exists(System.IO.Path.ChangeExtension(file.Path, ".deps.json"))).Path ?? files[0].Path);
-                files.ForEach(file => Load(context, file.Path, plugins, problems));
+                var paths = files.ConvertAll(file => file.Path);
+                var context = new PluginLoadContext(paths.Find(HasDepsFile) ?? paths[0]);
+                foreach (var file in paths)
+                {
+                    LoadAssembly(context, file, plugins, problems);
+                }
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidOperationException)
@@ -55,29 +70,51 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     }
 
     /// <summary>A fingerprint that changes whenever the assemblies change.</summary>
-    internal static string StateOf(string path) =>
-        string.Join(
-            '|',
-            new DirectoryInfo(path).EnumerateFiles(Assemblies).OrderBy(file => file.Name, StringComparer.Ordinal)
-                .Select(file => $"{file.Name}:{file.Length}:{file.LastWriteTimeUtc.Ticks}"));
+    internal static string StateOf(string path)
+    {
+        var files = new DirectoryInfo(path).EnumerateFiles(Assemblies).OrderBy(file => file.Name, StringComparer.Ordinal);
+        return string.Join('|', files.Select(file => $"{file.Name}:{file.Length}:{file.LastWriteTimeUtc.Ticks}"));
+    }
 
     /// <summary>The assemblies that are written against <c>Milena.Connect.Api</c>, with the version that each needs.</summary>
-    private static List<(string Path, Version Needs)> Read(string path) =>
-        [
-            .. Directory.EnumerateFiles(path, Assemblies).Order(StringComparer.Ordinal).Select(file => (file, ApiVersionOf(file)!))
-                .Where(file => file.Item2 is not null)
-        ];
+    private static List<(string Path, Version ApiVersion)> Read(string path)
+    {
+        List<(string Path, Version ApiVersion)> assemblies = [];
+        foreach (var file in Directory.EnumerateFiles(path, Assemblies).Order(StringComparer.Ordinal))
+        {
+            if (ApiVersionOf(file) is { } apiVersion)
+            {
+                assemblies.Add((file, apiVersion));
+            }
+        }
 
-    private static string? ProblemOf(List<(string Path, Version Needs)> files) =>
-        files.Count == 0 ? $"no assembly in it is written against {typeof(Connector).Assembly.GetName().Name}"
-        : files.Find(file => file.Needs > HostVersion) is { Path: not null } newer
-            ? $"{System.IO.Path.GetFileName(newer.Path)} needs {typeof(Connector).Assembly.GetName().Name} {newer.Needs.ToString(3)}, "
-                + $"and this program has {HostVersion.ToString(3)}: update it, or install an older version"
-        : null;
+        return assemblies;
+    }
+
+    private static string? ProblemOf(List<(string Path, Version ApiVersion)> files)
+    {
+        if (files.Count == 0)
+        {
+            return $"no assembly in it is written against {ApiName}";
+        }
+
+        foreach (var (path, apiVersion) in files)
+        {
+            if (apiVersion > HostVersion)
+            {
+                return $"{System.IO.Path.GetFileName(path)} needs {ApiName} {apiVersion.ToString(3)}, "
+                    + $"and this program has {HostVersion.ToString(3)}: update it, or install an older version";
+            }
+        }
+
+        return null;
+    }
+
+    private static bool HasDepsFile(string assembly) => File.Exists(System.IO.Path.ChangeExtension(assembly, ".deps.json"));
 
     private static bool Holds(string folder) => Directory.EnumerateFiles(folder, Assemblies).Any();
 
-    private static void Load(PluginLoadContext context, string file, List<Plugin> plugins, List<string> problems)
+    private static void LoadAssembly(PluginLoadContext context, string file, List<Plugin> plugins, List<string> problems)
     {
         try
         {
@@ -105,7 +142,7 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
 
             var metadata = assembly.GetMetadataReader();
             return metadata.AssemblyReferences.Select(metadata.GetAssemblyReference)
-                .Where(reference => metadata.StringComparer.Equals(reference.Name, typeof(Connector).Assembly.GetName().Name!))
+                .Where(reference => metadata.StringComparer.Equals(reference.Name, ApiName))
                 .Select(reference => reference.Version).FirstOrDefault();
         }
         catch (BadImageFormatException)

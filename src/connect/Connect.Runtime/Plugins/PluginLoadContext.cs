@@ -29,28 +29,47 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
             return shared;
         }
 
-        var own = _resolver.ResolveAssemblyToPath(assemblyName) ?? InFolder($"{assemblyName.Name}.dll");
-        // Null falls back to the worker's load context, which knows the framework.
-        return own is null || IsInFramework(assemblyName.Name!, own) ? null : LoadFromAssemblyPath(own);
+        var pluginCopy = _resolver.ResolveAssemblyToPath(assemblyName) ?? InFolder($"{assemblyName.Name}.dll");
+        if (pluginCopy is null || IsInFramework(assemblyName.Name!, pluginCopy))
+        {
+            // Null falls back to the worker's load context, which knows the framework.
+            return null;
+        }
+
+        return LoadFromAssemblyPath(pluginCopy);
     }
 
     protected override nint LoadUnmanagedDll(string unmanagedDllName)
     {
-        var extension = OperatingSystem.IsWindows() ? ".dll" : OperatingSystem.IsMacOS() ? ".dylib" : ".so";
-        var path = _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) ?? InFolder(unmanagedDllName) ?? InFolder(unmanagedDllName + extension)
+        var extension = GetNativeExtension();
+        var path = _resolver.ResolveUnmanagedDllToPath(unmanagedDllName)
+            ?? InFolder(unmanagedDllName)
+            ?? InFolder(unmanagedDllName + extension)
             ?? InFolder($"lib{unmanagedDllName}{extension}");
         return path is null ? 0 : LoadUnmanagedDllFromPath(path);
+    }
+
+    private static string GetNativeExtension()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return ".dll";
+        }
+
+        return OperatingSystem.IsMacOS() ? ".dylib" : ".so";
     }
 
     /// <summary>
     /// Packages for older frameworks bring assemblies that are now part of the framework. The newer one wins, as in every .NET program.
     /// </summary>
-    private static bool IsInFramework(string name, string own) =>
-        (Framework.TryGetValue(name, out var path) ? AssemblyName.GetAssemblyName(path).Version : FindBundled(name)) is { } version
-        && version >= AssemblyName.GetAssemblyName(own).Version;
+    private static bool IsInFramework(string name, string pluginCopy) =>
+        FindFrameworkVersion(name) is { } version && version >= AssemblyName.GetAssemblyName(pluginCopy).Version;
+
+    private static Version? FindFrameworkVersion(string name) =>
+        Framework.TryGetValue(name, out var path) ? AssemblyName.GetAssemblyName(path).Version : FindBundled(name);
 
     /// <summary>
-    /// A program in one file has no folder with the framework. Its assemblies are distinguished from the worker's own by their names.
+    /// A single-file program has no framework folder, so framework assemblies are recognized by their names.
     /// </summary>
     private static Version? FindBundled(string name)
     {
@@ -73,14 +92,18 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
     {
         var runtime = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory()))!;
         // The frameworks lie side by side: shared/Microsoft.NETCore.App/10.0.0, shared/Microsoft.AspNetCore.App/10.0.0.
-        var shared = Path.GetDirectoryName(runtime)!;
-        return ((AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES") as string) ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-            .Where(
-                path => path.StartsWith(shared + Path.DirectorySeparatorChar, StringComparison.Ordinal)
-                    && !path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal))
+        var frameworksRoot = Path.GetDirectoryName(runtime)!;
+        var platformAssemblies = AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES") as string ?? "";
+        return platformAssemblies.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .Where(path => path.StartsWith(frameworksRoot + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+            .Where(path => !path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal))
             .GroupBy(path => Path.GetFileNameWithoutExtension(path), StringComparer.OrdinalIgnoreCase)
             .ToDictionary(group => group.Key, group => group.First(), StringComparer.OrdinalIgnoreCase);
     }
 
-    private string? InFolder(string file) => File.Exists(Path.Combine(_folder, file)) ? Path.Combine(_folder, file) : null;
+    private string? InFolder(string file)
+    {
+        var path = Path.Combine(_folder, file);
+        return File.Exists(path) ? path : null;
+    }
 }

@@ -30,23 +30,26 @@ internal sealed partial class PluginVersions
     /// <exception cref="ConfigException">The string is neither a version nor a range of versions.</exception>
     public static PluginVersions Parse(string? text)
     {
-        var given = text?.Trim() ?? "";
-        if (given.Length == 0 || given.Equals(Latest, StringComparison.OrdinalIgnoreCase))
+        var trimmed = text?.Trim() ?? "";
+        if (trimmed.Length == 0 || trimmed.Equals(Latest, StringComparison.OrdinalIgnoreCase))
         {
             return Any;
         }
 
         var versions = new PluginVersions();
-        foreach (var range in given[0] is '[' or '('
-            ? Ranges().Match(given).Groups["range"].Captures.Select(capture => capture.Value)
-            : [$"[{given}]"])
+        foreach (var rangeText in SplitRanges(trimmed))
         {
-            versions._ranges.Add(VersionRange.TryParse(range, allowFloating: false, out var parsed) ? parsed : throw Wrong(given));
+            if (!VersionRange.TryParse(rangeText, allowFloating: false, out var range))
+            {
+                throw Wrong(trimmed);
+            }
+
+            versions._ranges.Add(range);
         }
 
-        if (versions._ranges.Count <= 0)
+        if (versions._ranges.Count == 0)
         {
-            throw Wrong(given);
+            throw Wrong(trimmed);
         }
 
         return versions;
@@ -62,9 +65,20 @@ internal sealed partial class PluginVersions
 
     private bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
 
+    private static IEnumerable<string> SplitRanges(string text)
+    {
+        if (text[0] is '[' or '(')
+        {
+            return RangeListPattern().Match(text).Groups["range"].Captures.Select(capture => capture.Value);
+        }
+
+        // NuGet reads a bare version as a minimum; the brackets make it exact.
+        return [$"[{text}]"];
+    }
+
     private static ConfigException Wrong(string text) =>
         new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
 
     [GeneratedRegex(@"^(?<range>[\[(][^\[\]()]*[\])])(?:\s*,\s*(?<range>[\[(][^\[\]()]*[\])]))*$")]
-    private static partial Regex Ranges();
+    private static partial Regex RangeListPattern();
 }

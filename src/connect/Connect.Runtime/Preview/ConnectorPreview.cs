@@ -113,18 +113,23 @@ public sealed class ConnectorPreview : IAsyncDisposable
     public IEnumerable<string> Describe()
     {
         var (names, pattern) = RunnerSettings.ReadTopics(_settings);
-        var tasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
+        var maxTasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
         using var converters = new RecordConverters(_parts.Plugins, _parts.Schemas, _settings, _parts.WorkerSettings);
-        yield return $"{_name} would read "
-            + $"{(pattern is null ? string.Join(", ", names) : $"each topic that matches {_settings[RunnerSettings.TopicPattern]}")}, "
-            + $"as the group {SinkGroup.Of(_name, _settings)}";
+        var topics = string.Join(", ", names);
+        if (pattern is not null)
+        {
+            topics = $"each topic that matches {_settings[RunnerSettings.TopicPattern]}";
+        }
+
+        yield return $"{_name} would read {topics}, as the group {SinkGroup.Of(_name, _settings)}";
         yield return $"with {converters.KeyClass} for keys and {converters.ValueClass} for values";
         if (_settings.ListOf(ConnectorSettings.Transforms) is { Length: > 0 } transforms)
         {
             yield return $"through the transforms {string.Join(", ", transforms)}";
         }
 
-        yield return $"into {_plugin.ClassName} {_plugin.Version}, in {(tasks == 1 ? "one task" : $"up to {tasks} tasks")}";
+        var tasks = maxTasks == 1 ? "one task" : $"up to {maxTasks} tasks";
+        yield return $"into {_plugin.ClassName} {_plugin.Version}, in {tasks}";
     }
 
     /// <summary>Runs a source, with transforms and converters, until it has returned the given number of records.</summary>
@@ -138,7 +143,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         var running = ServiceThreads.Run(() => RunAsync(records.Writer, ending.Token), CancellationToken.None);
         try
         {
-            for (var shown = 0; shown < count; shown++)
+            for (var returnedCount = 0; returnedCount < count; returnedCount++)
             {
                 using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
                 wait.CancelAfter(timeout);
@@ -149,7 +154,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
                 }
                 catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
                 {
-                    _report($"{(shown == 0 ? "No record" : "No further record")} came within {timeout.TotalSeconds:0} s.");
+                    var subject = returnedCount == 0 ? "No record" : "No further record";
+                    _report($"{subject} came within {timeout.TotalSeconds:0} s.");
                     break;
                 }
                 catch (ChannelClosedException e) when (e.InnerException is { } cause)
@@ -180,10 +186,16 @@ public sealed class ConnectorPreview : IAsyncDisposable
         {
             using var document = JsonDocument.Parse(
                 json, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
-            var hasConfig = document.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("config", out _);
-            var settings = ConnectRequests.SettingsOf(hasConfig ? document.RootElement.GetProperty("config") : document.RootElement);
-            var name = settings.GetValueOrDefault(ConnectorSettings.Name)
-                ?? (hasConfig && document.RootElement.TryGetProperty("name", out var given) ? given.ToString() : Unnamed);
+            var root = document.RootElement;
+            var hasConfig = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("config", out _);
+            var settings = ConnectRequests.SettingsOf(hasConfig ? root.GetProperty("config") : root);
+            var name = settings.GetValueOrDefault(ConnectorSettings.Name);
+            if (name is null && hasConfig && root.TryGetProperty("name", out var nameJson))
+            {
+                name = nameJson.ToString();
+            }
+
+            name ??= Unnamed;
             settings[ConnectorSettings.Name] = name;
             foreach (var setting in RegistryOnly)
             {
@@ -199,29 +211,33 @@ public sealed class ConnectorPreview : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken ending)
+    private async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken cancellation)
     {
         try
         {
             await using var connector = _plugin.Create<SourceConnector>();
             using var context = new PreviewContext(_name, _parts, _dropped);
-            await connector.StartAsync(context, connector.Config.Parse(_settings), ending);
-            var max = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
-            IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks;
-            while ((tasks = await connector.DivideAsync(max, ending)).Count == 0)
+            await connector.StartAsync(context, connector.Config.Parse(_settings), cancellation);
+            var maxTasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
+            var taskSettings = await connector.DivideAsync(maxTasks, cancellation);
+            while (taskSettings.Count == 0)
             {
-                await context.WhenNewTasksAsync(ending);
+                await context.WhenNewTasksAsync(cancellation);
+                taskSettings = await connector.DivideAsync(maxTasks, cancellation);
             }
 
-            using var failing = CancellationTokenSource.CreateLinkedTokenSource(ending);
-            var running = tasks.Select(
-                own => ServiceThreads.Run(
-                    () => new PreviewTask(_plugin, _settings, own, context, _parts).RunAsync(records, failing.Token),
-                    CancellationToken.None)).ToList();
-            var first = await Task.WhenAny([.. running, context.Failed]);
-            await failing.CancelAsync();
-            await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await first;
+            using var stopTasks = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var tasks = taskSettings.Select(StartTask).ToList();
+
+            // A task ends only with an exception. Stop the others, then rethrow the first one.
+            var firstEnded = await Task.WhenAny([.. tasks, context.Failed]);
+            await stopTasks.CancelAsync();
+            await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await firstEnded;
+
+            Task StartTask(IReadOnlyDictionary<string, string?> settings) => ServiceThreads.Run(
+                () => new PreviewTask(_plugin, _settings, settings, context, _parts).RunAsync(records, stopTasks.Token),
+                CancellationToken.None);
         }
         catch (Exception e)
         {

@@ -34,7 +34,11 @@ internal sealed class PreviewContext(string name, WorkerDependencies parts, Drop
     public IAvroReader CreateAvroReader(string schema) => new AvroReader(schema);
 
     /// <summary>Completes when the connector requests new tasks.</summary>
-    public async Task WhenNewTasksAsync(CancellationToken cancellation) => await await Task.WhenAny(_newTasks.WaitAsync(cancellation), _failed.Task);
+    public async Task WhenNewTasksAsync(CancellationToken cancellation)
+    {
+        var requestOrFailure = await Task.WhenAny(_newTasks.WaitAsync(cancellation), _failed.Task);
+        await requestOrFailure;
+    }
 
     public void Dispose() => _newTasks.Dispose();
 }

@@ -50,29 +50,38 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         place.Set(ErrorStage.ValueConverter, converters.ValueClass);
         var value = await converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
         var valueText = await TextOfAsync(converters.Value, record.Topic, headers, value, cancellation);
-        return new PreviewRecord(
-            record.Topic,
-            keyText,
-            valueText,
-            [
-                .. headers.Select(
-                    header => KeyValuePair.Create(header.Key, header.Value is { } bytes ? TextOf(bytes) ?? Convert.ToBase64String(bytes) : null))
-            ]);
+        var headerTexts = headers.Select(header => KeyValuePair.Create(header.Key, FormatHeaderValue(header.Value)));
+        return new PreviewRecord(record.Topic, keyText, valueText, [.. headerTexts]);
+    }
+
+    private static string? FormatHeaderValue(byte[]? bytes)
+    {
+        if (bytes is null)
+        {
+            return null;
+        }
+
+        return TextOf(bytes) ?? Convert.ToBase64String(bytes);
     }
 
     private static async Task<string?> TextOfAsync(
         Converter converter, string topic, List<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
     {
-        if (bytes is null || TextOf(bytes) is { } text)
+        if (bytes is null)
         {
-            return bytes is null ? null : TextOf(bytes);
+            return null;
+        }
+
+        if (TextOf(bytes) is { } text)
+        {
+            return text;
         }
 
         using var json = new JsonConverter();
         json.Start(json.Config.Parse(new Dictionary<string, string?> { ["schemas.enable"] = "false", ["decimal.format"] = "NUMERIC" }), isKey: false);
-        return await json.WriteAsync(topic, [], await converter.ReadAsync(topic, headers, bytes, cancellation), cancellation) is { } read
-            ? Strict.GetString(read)
-            : null;
+        var value = await converter.ReadAsync(topic, headers, bytes, cancellation);
+        var jsonBytes = await json.WriteAsync(topic, [], value, cancellation);
+        return jsonBytes is null ? null : Strict.GetString(jsonBytes);
     }
 
     /// <summary>Null if the bytes are not printable UTF-8.</summary>
@@ -81,9 +90,8 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         try
         {
             var text = Strict.GetString(bytes);
-            return !text.Any(letter => char.IsControl(letter) && letter is not ('\t' or '\r' or '\n'))
-                ? text
-                : null;
+            var isPrintable = text.All(letter => !char.IsControl(letter) || letter is '\t' or '\r' or '\n');
+            return isPrintable ? text : null;
         }
         catch (DecoderFallbackException)
         {

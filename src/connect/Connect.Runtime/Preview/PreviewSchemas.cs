@@ -28,25 +28,29 @@ internal sealed class PreviewSchemas : ISchemaRegistry
         var parsed = ParsedSchema.Parse(schema.Format, schema.Text);
         lock (_changing)
         {
-            if (_all.Find(registeredSchema => registeredSchema.Subject == subject
-                && registeredSchema.Schema.CanonicalText == parsed.CanonicalText) is not { } registered)
+            var versions = _all.FindAll(candidate => candidate.Subject == subject);
+            var registered = versions.Find(version => version.Schema.CanonicalText == parsed.CanonicalText);
+            if (registered is null)
             {
-                _all.Add(
-                    registered = new RegisteredSchema(
-                        _all.Count + 1, Guid.NewGuid(), subject, _all.Count(registeredSchema => registeredSchema.Subject == subject) + 1, parsed));
+                registered = new RegisteredSchema(_all.Count + 1, Guid.NewGuid(), subject, versions.Count + 1, parsed);
+                _all.Add(registered);
             }
 
             return new ValueTask<RegisteredSchema>(registered);
         }
     }
 
-    private ValueTask<RegisteredSchema> Find(Predicate<RegisteredSchema> isMeant)
+    private ValueTask<RegisteredSchema> Find(Predicate<RegisteredSchema> isMatch)
     {
         lock (_changing)
         {
-            return _all.FindLast(isMeant) is { } found
-                ? new(found)
-                : ValueTask.FromException<RegisteredSchema>(new RegistryException(NotFound, "A preview knows the schemas of its own records alone."));
+            if (_all.FindLast(isMatch) is { } schema)
+            {
+                return ValueTask.FromResult(schema);
+            }
+
+            var error = new RegistryException(NotFound, "A preview knows the schemas of its own records alone.");
+            return ValueTask.FromException<RegisteredSchema>(error);
         }
     }
 }

@@ -27,33 +27,34 @@ internal sealed class PreviewTask(
         await task.StartAsync(context, source.Config.Parse(_settings), ending);
         while (true)
         {
-            foreach (var record in (await PollAsync(task, ending)).Where(record => !record.IsOffsetAlone))
+            var batch = await PollAsync(task, ending);
+            foreach (var record in batch.Where(record => !record.IsOffsetAlone))
             {
-                var place = new ProcessingContext();
-                PreviewRecord? shown;
+                var processing = new ProcessingContext();
+                PreviewRecord previewRecord;
                 try
                 {
-                    shown = transforms.Apply(record, place) is { } changed
-                        ? await PreviewRecord.ConvertAsync(changed, converters, place, ending)
-                        : null;
+                    if (transforms.Apply(record, processing) is not { } transformed)
+                    {
+                        continue;
+                    }
+
+                    previewRecord = await PreviewRecord.ConvertAsync(transformed, converters, processing, ending);
                 }
                 catch (Exception e) when (!ending.IsCancellationRequested)
                 {
-                    var failure = $"A record of {record.Topic} fails at the stage {place.Stage}, in {place.ClassName}: {e.Message}";
-                    if (!isTolerant || !ErrorClassifier.IsRecordError(new RecordFailure(place.Stage, place.ClassName, e)))
+                    var failure = $"A record of {record.Topic} fails at the stage {processing.Stage}, in {processing.ClassName}: {e.Message}";
+                    if (!isTolerant || !ErrorClassifier.IsRecordError(new RecordFailure(processing.Stage, processing.ClassName, e)))
                     {
                         throw new ConnectException(failure, e);
                     }
 
                     context.Tell("passed over", failure);
-                    context.ReportDropped(SourceMap.TextOf(record.SourceOffset), $"{place.Stage}: {e.Message}");
+                    context.ReportDropped(SourceMap.TextOf(record.SourceOffset), $"{processing.Stage}: {e.Message}");
                     continue;
                 }
 
-                if (shown is not null)
-                {
-                    await records.WriteAsync(shown, ending);
-                }
+                await records.WriteAsync(previewRecord, ending);
             }
         }
     }
@@ -70,7 +71,8 @@ internal sealed class PreviewTask(
             catch (RetriableException e)
             {
                 context.Tell("tries again", e.Message);
-                await Task.Delay(TimeSpan.FromTicks(Math.Clamp(e.RetryAfter.Ticks, RetryBackoff.Ticks, TimeSpan.TicksPerDay)), parts.Time, ending);
+                var pauseTicks = Math.Clamp(e.RetryAfter.Ticks, RetryBackoff.Ticks, TimeSpan.TicksPerDay);
+                await Task.Delay(TimeSpan.FromTicks(pauseTicks), parts.Time, ending);
             }
         }
     }
