@@ -112,7 +112,7 @@ public readonly partial record struct WideTime(Int128 Ticks)
     {
         time = text switch { "infinity" => Infinity, "-infinity" => MinusInfinity, _ => default };
         offset = null;
-        var match = TimestampPattern().Match(text);
+        var match = Written().Match(text);
         if (!match.Success)
         {
             return time.IsInfinite;
@@ -174,5 +174,5 @@ public readonly partial record struct WideTime(Int128 Ticks)
         + @"([T ](?<hour>[01][0-9]|2[0-3]):(?<minute>[0-5][0-9])(:(?<second>[0-5][0-9])(\.(?<fraction>[0-9]+))?)?)?"
         + @"(?<zone>Z|[+-](?<hours>[01][0-9])(:?(?<minutes>[0-5][0-9]))?)?(?<bc> BC)?\z",
         RegexOptions.ExplicitCapture)]
-    private static partial Regex TimestampPattern();
+    private static partial Regex Written();
 }

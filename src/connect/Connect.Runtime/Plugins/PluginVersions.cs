@@ -69,7 +69,7 @@ internal sealed partial class PluginVersions
     {
         if (text[0] is '[' or '(')
         {
-            return RangeListPattern().Match(text).Groups["range"].Captures.Select(capture => capture.Value);
+            return Ranges().Match(text).Groups["range"].Captures.Select(capture => capture.Value);
         }
 
         // NuGet reads a bare version as a minimum; the brackets make it exact.
@@ -80,5 +80,5 @@ internal sealed partial class PluginVersions
         new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
 
     [GeneratedRegex(@"^(?<range>[\[(][^\[\]()]*[\])])(?:\s*,\s*(?<range>[\[(][^\[\]()]*[\])]))*$")]
-    private static partial Regex RangeListPattern();
+    private static partial Regex Ranges();
 }

@@ -12,32 +12,47 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     private static readonly TimeSpan UnconfirmedTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The worker, after it has read all changes that other workers made before this request.</summary>
-    public Task<Worker> WorkerAsync(HttpContext context) => CatchUpAsync(
-        HttpMethods.IsGet(context.Request.Method)
-            && context.Request.Path.Value?.Split('/') is [_, "connectors" or "connector-plugins", ..] and not [_, _, _, "offsets", ..],
-        context.RequestAborted);
+    public Task<Worker> WorkerAsync(HttpContext context) =>
+        CatchUpAsync(AllowsStaleState(context.Request), context.RequestAborted);
 
     /// <inheritdoc cref="WorkerAsync(HttpContext)"/>
     public Task<Worker> WorkerAsync(CancellationToken cancellation) => CatchUpAsync(mayBeStale: false, cancellation);
 
-    /// <param name="mayBeStale">False for changes, and for offsets, which mirrors copy.</param>
+    /// <summary>True for reads of connectors and plug-ins, except for offsets, which mirrors copy.</summary>
+    private static bool AllowsStaleState(HttpRequest request)
+    {
+        if (!HttpMethods.IsGet(request.Method))
+        {
+            return false;
+        }
+
+        var segments = request.Path.Value?.Split('/');
+        var isAboutConnectors = segments is [_, "connectors" or "connector-plugins", ..];
+        var isAboutOffsets = segments is [_, _, _, "offsets", ..];
+        return isAboutConnectors && !isAboutOffsets;
+    }
+
     private async Task<Worker> CatchUpAsync(bool mayBeStale, CancellationToken cancellation)
     {
         try
         {
-            var found = await worker(cancellation);
-            using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            within.CancelAfter(mayBeStale && found.FindUnconfirmed() is not null ? UnconfirmedTimeout : Timeout.InfiniteTimeSpan);
+            var openWorker = await worker(cancellation);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            if (mayBeStale && openWorker.FindUnconfirmed() is not null)
+            {
+                timeout.CancelAfter(UnconfirmedTimeout);
+            }
+
             try
             {
-                await found.Store.CatchUpAsync(within.Token);
+                await openWorker.Store.CatchUpAsync(timeout.Token);
             }
-            catch (OperationCanceledException) when (within.IsCancellationRequested && !cancellation.IsCancellationRequested)
+            catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellation.IsCancellationRequested)
             {
                 // The response has the last states that the worker has read, and says that they are unconfirmed.
             }
 
-            return found;
+            return openWorker;
         }
         catch (ClientException e)
         {
@@ -49,12 +64,19 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     /// <exception cref="RejectedException">There is no connector of the path's name.</exception>
     public async Task<(Worker Worker, ConnectorConfig Connector)> ConnectorAsync(HttpContext context, Func<string, string>? unknown = null)
     {
-        var found = await WorkerAsync(context);
+        var openWorker = await WorkerAsync(context);
         var name = context.PathValue("connector")!;
-        return (
-            found,
-            found.Store.Connectors.GetValueOrDefault(name)
-                ?? throw (unknown is null ? NotFound(name) : new RejectedException(StatusCodes.Status404NotFound, unknown(name))));
+        if (openWorker.Store.Connectors.GetValueOrDefault(name) is { } connector)
+        {
+            return (openWorker, connector);
+        }
+
+        if (unknown is not null)
+        {
+            throw new RejectedException(StatusCodes.Status404NotFound, unknown(name));
+        }
+
+        throw NotFound(name);
     }
 
     /// <exception cref="RejectedException">The cluster has not created the topics in time.</exception>
@@ -105,19 +127,31 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
             throw BadRequest("The settings of a connector must be a JSON object.");
         }
 
-        return json.EnumerateObject().GroupBy(property => property.Name).ToDictionary(group => group.Key, group => group.Last().Value.ValueKind switch
-        {
-            JsonValueKind.Null => null,
-            JsonValueKind.String => group.Last().Value.GetString(),
-            JsonValueKind.True => "true",
-            JsonValueKind.False => "false",
-            JsonValueKind.Number => group.Last().Value.GetRawText(),
-            _ => throw BadRequest($"The setting '{group.Key}' must be a text, a number or a boolean. Lists are texts with commas in between."),
-        });
+        // If a name occurs twice, its last value wins.
+        return json.EnumerateObject()
+            .GroupBy(property => property.Name)
+            .ToDictionary(group => group.Key, group => ReadSettingValue(group.Last()));
     }
 
-    public static bool Flag(HttpContext context, string name, bool otherwise = false) =>
-        context.Request.Query.TryGetValue(name, out var values) ? bool.TryParse(values, out var flag) && flag : otherwise;
+    private static string? ReadSettingValue(JsonProperty setting) => setting.Value.ValueKind switch
+    {
+        JsonValueKind.Null => null,
+        JsonValueKind.String => setting.Value.GetString(),
+        JsonValueKind.True => "true",
+        JsonValueKind.False => "false",
+        JsonValueKind.Number => setting.Value.GetRawText(),
+        _ => throw BadRequest($"The setting '{setting.Name}' must be a text, a number or a boolean. Lists are texts with commas in between."),
+    };
+
+    public static bool Flag(HttpContext context, string name, bool otherwise = false)
+    {
+        if (!context.Request.Query.TryGetValue(name, out var values))
+        {
+            return otherwise;
+        }
+
+        return bool.TryParse(values, out var flag) && flag;
+    }
 
     public static Task RespondAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
         context.WriteAsync(StateJson.WriteValue(write), status);
@@ -152,8 +186,14 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     }
 
     /// <summary>The connector's type, source or sink; <c>unknown</c> if this worker does not have its class.</summary>
-    public static string TypeOf(Worker worker, IReadOnlyDictionary<string, string?> settings) =>
-        settings.GetValueOrDefault(ConnectorSettings.Class) is { } name && worker.Plugins.FindConnector(name) is { } plugin
-            ? PluginKinds.NameOf(plugin.Kind)
-            : "unknown";
+    public static string TypeOf(Worker worker, IReadOnlyDictionary<string, string?> settings)
+    {
+        var className = settings.GetValueOrDefault(ConnectorSettings.Class);
+        if (className is null || worker.Plugins.FindConnector(className) is not { } plugin)
+        {
+            return "unknown";
+        }
+
+        return PluginKinds.NameOf(plugin.Kind);
+    }
 }

@@ -44,7 +44,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     {
         var worker = await requests.WorkerAsync(context);
         var expanded = context.Request.Query["expand"];
-        var shown = new RedactedSettings(context, worker);
+        var redactedSettings = new RedactedSettings(context, worker);
         await ConnectRequests.RespondAsync(context, json =>
         {
             if (expanded.Count == 0)
@@ -66,7 +66,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 if (expanded.Contains("info"))
                 {
                     json.WritePropertyName("info");
-                    WriteInfo(json, worker, connector, shown);
+                    WriteInfo(json, worker, connector, redactedSettings);
                 }
 
                 if (expanded.Contains("status"))
@@ -82,8 +82,12 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         });
     }
 
-    public async Task CreateAsync(HttpContext context) =>
-        await RespondAsync(context, await CreateAsync(await ConnectRequests.BodyAsync(context), context.RequestAborted));
+    public async Task CreateAsync(HttpContext context)
+    {
+        var body = await ConnectRequests.BodyAsync(context);
+        var stored = await CreateAsync(body, context.RequestAborted);
+        await RespondAsync(context, stored);
+    }
 
     /// <param name="body">As that of <c>POST /connectors</c>.</param>
     /// <exception cref="RejectedException">The connector exists, or its settings are wrong.</exception>
@@ -95,17 +99,14 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         }
 
         var settings = ConnectRequests.SettingsOf(config);
-        var name = (body.TryGetProperty("name", out var given) ? given.GetString() : settings.GetValueOrDefault(ConnectorSettings.Name))?.Trim()
-            ?? "";
-        var state = body.TryGetProperty("initial_state", out var initial) && initial.GetString() is { } text
-            ? text.ToUpperInvariant() switch
-            {
-                "RUNNING" => TargetState.Started,
-                "PAUSED" => TargetState.Paused,
-                "STOPPED" => TargetState.Stopped,
-                _ => throw ConnectRequests.BadRequest($"'{text}' is no initial state. There are RUNNING, PAUSED and STOPPED."),
-            }
-            : TargetState.Started;
+        var name = settings.GetValueOrDefault(ConnectorSettings.Name);
+        if (body.TryGetProperty("name", out var nameJson))
+        {
+            name = nameJson.GetString();
+        }
+
+        name = name?.Trim() ?? "";
+        var state = ReadInitialState(body);
         var stored = await StoreAsync(name, _ => settings, state, mayExist: false, cancellation);
         return stored with { Warnings = [.. ConnectorKeys.CheckRequest(body), .. stored.Warnings] };
     }
@@ -155,17 +156,17 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task ListTasksAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
-        var shown = new RedactedSettings(context, worker);
+        var redactedSettings = new RedactedSettings(context, worker);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
-            for (var index = 0; index < connector.Tasks.Length && connector.Target != TargetState.Stopped; index++)
+            for (var index = 0; index < CountListedTasks(connector); index++)
             {
                 json.WriteStartObject();
                 json.WritePropertyName("id");
                 WriteTask(json, connector.Name, index);
                 json.WritePropertyName("config");
-                ConnectRequests.WriteSettings(json, shown.Of(connector.Settings, TaskSettingsOf(worker, connector, index)));
+                ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings, TaskSettingsOf(worker, connector, index)));
                 json.WriteEndObject();
             }
 
@@ -182,6 +183,25 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         await StateEndpoints.ForgetTopicsAsync(worker, connector.Name, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
     }
+
+    private static TargetState ReadInitialState(JsonElement body)
+    {
+        if (!body.TryGetProperty("initial_state", out var initial) || initial.GetString() is not { } text)
+        {
+            return TargetState.Started;
+        }
+
+        return text.ToUpperInvariant() switch
+        {
+            "RUNNING" => TargetState.Started,
+            "PAUSED" => TargetState.Paused,
+            "STOPPED" => TargetState.Stopped,
+            _ => throw ConnectRequests.BadRequest($"'{text}' is no initial state. There are RUNNING, PAUSED and STOPPED."),
+        };
+    }
+
+    private static int CountListedTasks(ConnectorConfig connector) =>
+        connector.Target == TargetState.Stopped ? 0 : connector.Tasks.Length;
 
     /// <summary>A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.</summary>
     private static Dictionary<string, string?> TaskSettingsOf(Worker worker, ConnectorConfig connector, int index)
@@ -201,14 +221,14 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     private static void WriteInfo(
-        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, RedactedSettings shown, params IReadOnlyList<ConfigProblem> warnings)
+        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, RedactedSettings redactedSettings, params IReadOnlyList<ConfigProblem> warnings)
     {
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
         json.WritePropertyName("config");
-        ConnectRequests.WriteSettings(json, shown.Of(connector.Settings));
+        ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings));
         json.WriteStartArray("tasks");
-        for (var index = 0; index < connector.Tasks.Length && connector.Target != TargetState.Stopped; index++)
+        for (var index = 0; index < CountListedTasks(connector); index++)
         {
             WriteTask(json, connector.Name, index);
         }
@@ -234,17 +254,22 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         {
             context.Response.Headers.Location =
                 $"{context.Request.Scheme}://{context.Request.Host}/connectors/{Uri.EscapeDataString(connector.Name)}";
+
+            // A new connector divides its work after this response.
+            connector = connector with { Tasks = [] };
         }
 
-        // A new connector divides its work after this response.
+        var status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return ConnectRequests.RespondAsync(
-            context,
-            json => WriteInfo(json, worker, isNew ? connector with { Tasks = [] } : connector, new RedactedSettings(context, worker), warnings),
-            isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK);
+            context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker), warnings), status);
     }
 
-    private async Task PutAsync(HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change) =>
-        await RespondAsync(context, await StoreAsync(context.PathValue("connector")!, change, initial: null, mayExist: true, context.RequestAborted));
+    private async Task PutAsync(HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
+    {
+        var name = context.PathValue("connector")!;
+        var stored = await StoreAsync(name, change, initial: null, mayExist: true, context.RequestAborted);
+        await RespondAsync(context, stored);
+    }
 
     /// <param name="change">Gets the current connector, or null, and returns the new settings.</param>
     /// <param name="initial">The state of a new connector; null to start it at once.</param>
@@ -262,17 +287,20 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
             var settings = change(old).ToDictionary();
             RedactedSettings.Restore(settings, old, worker.Parts);
-            if (settings.TryGetValue(ConnectorSettings.Name, out var inner) && inner?.Trim() != name)
+            if (settings.TryGetValue(ConnectorSettings.Name, out var nameInSettings) && nameInSettings?.Trim() != name)
             {
                 throw ConnectRequests.BadRequest(
-                    $"The settings name the connector {inner}, and the URL names it {name}. Use one name, or leave 'name' out of the settings.");
+                    $"The settings name the connector {nameInSettings}, and the URL names it {name}. Use one name, or leave 'name' out of the settings.");
             }
 
             settings[ConnectorSettings.Name] = name;
             // Validate outside the lock: a connector may call a server that does not respond, and changes to other connectors must not wait for that.
-            var warnings = MirroredConnectors.ChangesOnlyMark(old, settings)
-                ? []
-                : await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
+            IReadOnlyList<ConfigProblem> warnings = [];
+            if (!MirroredConnectors.ChangesOnlyMark(old, settings))
+            {
+                warnings = await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
+            }
+
             await ConnectRequests.CreateTopicsAsync(worker, cancellation);
             if (await TryWriteAsync(worker, name, settings, initial, old, cancellation) is { } written)
             {
@@ -303,7 +331,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
             var offset = await worker.Store.WriteConfigsAsync(records, cancellation);
             var written = worker.Store.Connectors.GetValueOrDefault(name) ?? throw ConnectRequests.NotFound(name);
-            if (old is null && offset >= 0 && written.AsCreated is { } first && first.Version != offset)
+            var isCreationAtKnownOffset = old is null && offset >= 0;
+            if (isCreationAtKnownOffset && written.AsCreated is { } first && first.Version != offset)
             {
                 // Another worker has created the connector at the same time and confirmed that to its user. Restore its configuration.
                 await worker.Store.WriteConfigsAsync(

@@ -35,12 +35,12 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     {
         var logger = context.PathValue("logger")!;
         var body = await ConnectRequests.BodyAsync(context);
-        if (!body.TryGetProperty("level", out var given) || given.ValueKind != JsonValueKind.String)
+        if (!body.TryGetProperty("level", out var levelJson) || levelJson.ValueKind != JsonValueKind.String)
         {
             throw ConnectRequests.BadRequest("The request has no 'level', such as DEBUG.");
         }
 
-        var name = given.GetString();
+        var name = levelJson.GetString();
         var level = LogLevels.Find(name) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
         if (string.Equals(context.Request.Query["scope"], "cluster", StringComparison.OrdinalIgnoreCase))
         {
@@ -51,13 +51,13 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
             return;
         }
 
-        var changed = levels.Set(logger, level);
+        var changedLoggers = levels.Set(logger, level);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
-            foreach (var text in changed)
+            foreach (var changedLogger in changedLoggers)
             {
-                json.WriteStringValue(text);
+                json.WriteStringValue(changedLogger);
             }
 
             json.WriteEndArray();

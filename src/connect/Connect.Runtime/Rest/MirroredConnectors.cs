@@ -29,21 +29,49 @@ internal static class MirroredConnectors
         await worker.Store.WriteConfigsAsync([ConfigReplay.Connector(connector.Name, connector.Settings.Remove(Token))], cancellation);
     }
 
-    /// <summary>Comes before a change of offsets, which a mirror asks for with <c>mirror=true</c>.</summary>
-    /// <exception cref="RejectedException">The connector belongs to the other of the two: the mirror, or this cluster's users.</exception>
-    public static Task BeforeOffsetsAsync(HttpContext context, Worker worker, ConnectorConfig connector) =>
-        !ConnectRequests.Flag(context, "mirror") ? TakeAsync(worker, connector, context.RequestAborted)
-        : connector.Settings.ContainsKey(Token) ? Task.CompletedTask
-        : throw IsOwn(connector);
+    /// <summary>Checks who owns a connector before its offsets change. A mirror's request has <c>mirror=true</c>.</summary>
+    /// <exception cref="RejectedException">
+    /// A mirror asks for one of this cluster's connectors, or a user for a copy that the mirror has not released.
+    /// </exception>
+    public static Task BeforeOffsetsAsync(HttpContext context, Worker worker, ConnectorConfig connector)
+    {
+        if (!ConnectRequests.Flag(context, "mirror"))
+        {
+            return TakeAsync(worker, connector, context.RequestAborted);
+        }
 
-    /// <summary>Comes before a change of settings.</summary>
-    /// <returns>Whether only the mark changes. The connector need not check its settings then, which may call a server.</returns>
+        if (!connector.Settings.ContainsKey(Token))
+        {
+            throw IsOwn(connector);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Checks who owns a connector before its settings change.</summary>
+    /// <returns>Whether only the mirror's token changes. Validation, which may call a server, can then be skipped.</returns>
     /// <exception cref="RejectedException">The change would give one of this cluster's connectors to a mirror.</exception>
-    public static bool ChangesOnlyMark(ConnectorConfig? old, IReadOnlyDictionary<string, string?> settings) =>
-        old is not null && (old.Settings.TryGetValue(Token, out var token)
-            ? token != settings.GetValueOrDefault(Token)
-                && old.Settings.Remove(Token).ToHashSet().SetEquals(settings.Where(setting => setting.Key != Token))
-            : settings.ContainsKey(Token) ? throw IsOwn(old) : false);
+    public static bool ChangesOnlyMark(ConnectorConfig? old, IReadOnlyDictionary<string, string?> settings)
+    {
+        if (old is null)
+        {
+            return false;
+        }
+
+        if (old.Settings.TryGetValue(Token, out var oldToken))
+        {
+            var isTokenChanged = oldToken != settings.GetValueOrDefault(Token);
+            var otherSettings = settings.Where(setting => setting.Key != Token);
+            return isTokenChanged && old.Settings.Remove(Token).ToHashSet().SetEquals(otherSettings);
+        }
+
+        if (settings.ContainsKey(Token))
+        {
+            throw IsOwn(old);
+        }
+
+        return false;
+    }
 
     private static RejectedException IsOwn(ConnectorConfig connector) =>
         new(StatusCodes.Status409Conflict, $"{connector.Name} is this cluster's own connector. No mirror changes it, and it takes no {Token}.");

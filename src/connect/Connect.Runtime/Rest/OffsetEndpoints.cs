@@ -37,11 +37,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             await TryWaitForTasksAsync(worker, connector, LastCommitTimeout, context.RequestAborted);
         }
 
-        var offsets = IsSink(worker, connector)
-            ? (await CommittedAsync(worker, connector, context.RequestAborted))
-                .Select(
-                    pair => (MapOf(pair.Key), (IReadOnlyDictionary<string, object?>)new Dictionary<string, object?> { [Offset] = pair.Value.Offset }))
-            : (await ListSourceAsync(worker, connector, context.RequestAborted)).Select(offset => (offset.Partition, offset.Offset));
+        var offsets = await ListOffsetsAsync(worker, connector, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -65,7 +61,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
         ThrowIfNotStopped(connector);
-        var changes = Read(await ConnectRequests.BodyAsync(context));
+        var changes = ReadChanges(await ConnectRequests.BodyAsync(context));
         await MirroredConnectors.BeforeOffsetsAsync(context, worker, connector);
         await WaitForTasksAsync(worker, connector, context.RequestAborted);
         if (IsSink(worker, connector))
@@ -97,9 +93,9 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         else
         {
             var offsets = await ListSourceAsync(worker, connector, context.RequestAborted);
-            await WriteSourceAsync(
-                worker, connector, [.. offsets.Select(offset => KeyValuePair.Create(offset.Partition, (IReadOnlyDictionary<string, object?>?)null))],
-                context.RequestAborted);
+            var tombstones = offsets.Select(
+                offset => KeyValuePair.Create(offset.Partition, (IReadOnlyDictionary<string, object?>?)null));
+            await WriteSourceAsync(worker, connector, [.. tombstones], context.RequestAborted);
         }
 
         await SayAsync(context, worker, connector, "reset");
@@ -107,6 +103,21 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     private static bool IsSink(Worker worker, ConnectorConfig connector) =>
         ConnectRequests.TypeOf(worker, connector.Settings) == PluginKinds.NameOf(PluginKind.Sink);
+
+    /// <summary>Lists a connector's offsets. Those of a sink get the same form as those of a source.</summary>
+    private static async Task<IEnumerable<OffsetEntry>> ListOffsetsAsync(
+        Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    {
+        if (!IsSink(worker, connector))
+        {
+            var sourceOffsets = await ListSourceAsync(worker, connector, cancellation);
+            return sourceOffsets.Select(offset => new OffsetEntry(offset.Partition, offset.Offset));
+        }
+
+        var committed = await CommittedAsync(worker, connector, cancellation);
+        return committed.Select(
+            pair => new OffsetEntry(MapOf(pair.Key), new Dictionary<string, object?> { [Offset] = pair.Value.Offset }));
+    }
 
     private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation) =>
@@ -139,7 +150,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(limit);
         var store = worker.Store;
-        for (var change = store.NextStatusChange(); store.Statuses.TasksOf(connector.Name).Any(); change = store.NextStatusChange())
+
+        // Subscribe before each check, so that no change in between is missed.
+        var change = store.NextStatusChange();
+        while (store.Statuses.TasksOf(connector.Name).Any())
         {
             if (timeout.IsCancellationRequested || store.Connectors.GetValueOrDefault(connector.Name)?.Target != TargetState.Stopped)
             {
@@ -147,12 +161,13 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             }
 
             await change.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            change = store.NextStatusChange();
         }
 
         return true;
     }
 
-    private static List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> Read(JsonElement body)
+    private static List<OffsetChange> ReadChanges(JsonElement body)
     {
         if (!body.TryGetProperty("offsets", out var offsets) || offsets.ValueKind != JsonValueKind.Array || offsets.GetArrayLength() == 0)
         {
@@ -161,13 +176,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
         try
         {
-            return
-            [
-                .. offsets.EnumerateArray().Select(element => (
-                    (element.TryGetProperty("partition", out var partition) ? SourceMap.Read(partition) : null)
-                        ?? throw new FormatException("An entry of 'offsets' has no 'partition'."),
-                    element.TryGetProperty("offset", out var offset) ? SourceMap.Read(offset) : null)),
-            ];
+            return [.. offsets.EnumerateArray().Select(ReadChange)];
         }
         catch (Exception e) when (e is FormatException or KeyNotFoundException or InvalidOperationException)
         {
@@ -175,9 +184,19 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
     }
 
+    private static OffsetChange ReadChange(JsonElement entry)
+    {
+        if (!entry.TryGetProperty("partition", out var partitionJson) || SourceMap.Read(partitionJson) is not { } partition)
+        {
+            throw new FormatException("An entry of 'offsets' has no 'partition'.");
+        }
+
+        var offset = entry.TryGetProperty("offset", out var offsetJson) ? SourceMap.Read(offsetJson) : null;
+        return new OffsetChange(partition, offset);
+    }
+
     private static async Task ChangeSourceAsync(
-        Worker worker, ConnectorConfig connector,
-        List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
+        Worker worker, ConnectorConfig connector, List<OffsetChange> changes, CancellationToken cancellation)
     {
         var plugin = ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins);
         await using var source = plugin.Create<SourceConnector>();
@@ -217,11 +236,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     /// <remarks>A null offset resets its partition, as if it had never been read.</remarks>
     private static async Task ChangeSinkAsync(
-        Worker worker, ConnectorConfig connector,
-        List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
+        Worker worker, ConnectorConfig connector, List<OffsetChange> changes, CancellationToken cancellation)
     {
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
-        var forgotten = new List<TopicPartition>();
+        var partitionsToReset = new List<TopicPartition>();
         foreach (var (partition, offset) in changes)
         {
             if (partition.GetValueOrDefault(Topic) is not string topic || partition.GetValueOrDefault(Partition) is not { } index)
@@ -229,18 +247,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 throw ConnectRequests.BadRequest($"A sink's 'partition' needs both '{Topic}' and '{Partition}'.");
             }
 
-            var place = new TopicPartition(topic, (int)Number(index, int.MaxValue, "partition"));
+            var topicPartition = new TopicPartition(topic, (int)Number(index, int.MaxValue, "partition"));
             if (offset is null)
             {
-                forgotten.Add(place);
+                partitionsToReset.Add(topicPartition);
             }
             else
             {
-                offsets[place] = new CommittedOffset(Number(
-                    offset.GetValueOrDefault(Offset)
-                        ?? throw ConnectRequests.BadRequest($"A sink's 'offset' needs '{Offset}'. To delete the offset, give null."),
-                    long.MaxValue,
-                    "offset"));
+                var value = offset.GetValueOrDefault(Offset)
+                    ?? throw ConnectRequests.BadRequest($"A sink's 'offset' needs '{Offset}'. To delete the offset, give null.");
+                offsets[topicPartition] = new CommittedOffset(Number(value, long.MaxValue, "offset"));
             }
         }
 
@@ -253,12 +269,14 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 (await admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ThrowIfFailed();
             }
 
-            var committed = forgotten.Count > 0
-                ? await CommittedAsync(worker, connector, cancellation)
-                : new Dictionary<TopicPartition, CommittedOffset>();
-            if (forgotten.Where(committed.ContainsKey).ToList() is { Count: > 0 } known)
+            if (partitionsToReset.Count > 0)
             {
-                (await admin.DeleteGroupOffsetsAsync(group, known, cancellation)).ThrowIfFailed();
+                var committed = await CommittedAsync(worker, connector, cancellation);
+                var partitionsWithOffsets = partitionsToReset.FindAll(committed.ContainsKey);
+                if (partitionsWithOffsets.Count > 0)
+                {
+                    (await admin.DeleteGroupOffsetsAsync(group, partitionsWithOffsets, cancellation)).ThrowIfFailed();
+                }
             }
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
@@ -273,26 +291,28 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     }
 
     /// <summary>Numbers may be written as strings.</summary>
-    private static long Number(object value, long max, string what)
+    private static long Number(object value, long max, string fieldName)
     {
-        if (!long.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
+        var text = Convert.ToString(value, CultureInfo.InvariantCulture);
+        if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
         {
             throw ConnectRequests.BadRequest(
-                $"A sink's {what} is a whole number, and not '{value}'.");
+                $"A sink's {fieldName} is a whole number, and not '{value}'.");
         }
 
         return number;
     }
 
-    private static async Task SayAsync(HttpContext context, Worker worker, ConnectorConfig connector, string done)
+    private static async Task SayAsync(HttpContext context, Worker worker, ConnectorConfig connector, string action)
     {
-        await using var sink = IsSink(worker, connector)
-            ? ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins).Create<SinkConnector>()
-            : null;
-        var message = sink?.FindOwnOffsets(connector.Settings) is { } place
-            ? $"The offsets of this connector's consumer group have been {done}. The connector keeps its own in {place}, and those win: "
-                + "change or delete them too before it is resumed."
-            : $"The connector's offsets have been {done}.";
+        await using var sink = CreateSinkOrNull(worker, connector);
+        var message = $"The connector's offsets have been {action}.";
+        if (sink?.FindOwnOffsets(connector.Settings) is { } place)
+        {
+            message = $"The offsets of this connector's consumer group have been {action}. The connector keeps its own in {place}, and those win: "
+                + "change or delete them too before it is resumed.";
+        }
+
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -300,4 +320,21 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             json.WriteEndObject();
         });
     }
+
+    private static SinkConnector? CreateSinkOrNull(Worker worker, ConnectorConfig connector)
+    {
+        if (!IsSink(worker, connector))
+        {
+            return null;
+        }
+
+        return ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins).Create<SinkConnector>();
+    }
+
+    private readonly record struct OffsetEntry(
+        IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?> Offset);
+
+    /// <param name="Offset">Null deletes the partition's offset.</param>
+    private readonly record struct OffsetChange(
+        IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset);
 }

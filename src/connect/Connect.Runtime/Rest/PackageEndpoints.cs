@@ -18,10 +18,13 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             throw new RejectedException(StatusCodes.Status404NotFound, "This worker has no list of packages.");
         }
 
-        var found = await find(ConnectRequests.Flag(context, "feeds"), context.RequestAborted);
+        var listing = await find(ConnectRequests.Flag(context, "feeds"), context.RequestAborted);
         var worker = await requests.WorkerAsync(context);
         var list = worker.Packages?.List ?? PackageList.None;
-        var here = found.Packages.Where(package => package.State != PackageState.Available).Select(package => (package.Id, package.Version))
+        var localPackages = listing.Packages.Where(package => package.State != PackageState.Available);
+        var feedPackages = listing.Packages.Where(package => package.State == PackageState.Available);
+        var installedVersions = localPackages
+            .Select(package => (package.Id, package.Version))
             .Concat(list.Packages.Select(package => (package.Id, package.Version)))
             .ToLookup(entry => entry.Id, entry => entry.Version, StringComparer.OrdinalIgnoreCase);
         var plugins = worker.Plugins.All;
@@ -30,11 +33,9 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         {
             json.WriteStartObject();
             json.WriteStartArray("packages");
-            foreach (var package in found.Packages.Where(package => package.State != PackageState.Available))
+            foreach (var package in localPackages)
             {
-                Write(json, package, () => WriteClasses(json, package.Folder is null
-                    ? plugins.Except(folders.SelectMany(folder => folder.Plugins)).Where(plugin => plugin.Type.Assembly.GetName().Name == package.Id)
-                    : folders.Where(folder => folder.Path == package.Folder).SelectMany(folder => folder.Plugins)));
+                Write(json, package, () => WriteClasses(json, FindPackagePlugins(package, plugins, folders)));
             }
 
             foreach (var package in list.Packages)
@@ -42,22 +43,27 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
                 WriteShared(json, worker, package, list);
             }
 
-            foreach (var package in found.Packages.Where(package => package.State == PackageState.Available
-                && !here[package.Id].Contains(package.Version)))
+            foreach (var package in feedPackages)
             {
-                var isNewer = here.Contains(package.Id) && here[package.Id].Max(PluginVersions.Of) < PluginVersions.Of(package.Version);
+                var versions = installedVersions[package.Id];
+                if (versions.Contains(package.Version))
+                {
+                    continue;
+                }
+
+                var isNewer = versions.Any() && versions.Max(PluginVersions.Of) < PluginVersions.Of(package.Version);
                 Write(json, package, () => json.WriteBoolean("newer", isNewer));
             }
 
             json.WriteEndArray();
-            ConnectRequests.WriteTexts(json, "problems", found.Problems.Append(worker.Packages?.Problem).OfType<string>());
+            ConnectRequests.WriteTexts(json, "problems", listing.Problems.Append(worker.Packages?.Problem).OfType<string>());
             if (options.Hub is { } hub)
             {
                 json.WriteStartObject("hub");
                 json.WriteBoolean("has_feeds", hub.Bundles.HasFeeds);
-                json.WriteBoolean(
-                    "may_install",
-                    hub.Installers.Contains(UserOf(context)) && context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) != false);
+                var mayInstall = hub.Installers.Contains(UserOf(context))
+                    && (context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true);
+                json.WriteBoolean("may_install", mayInstall);
                 json.WriteEndObject();
             }
 
@@ -88,11 +94,39 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         });
     }
 
-    /// <summary>Whether a connector with these settings cannot start without the plug-ins that go.</summary>
-    internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> going, List<Plugin> staying) =>
-        settings.Any(setting => VersionSettingOf(setting.Key) is { } versions && setting.Value?.Trim() is { } name
-            && Has(going, name, settings.GetValueOrDefault(versions)) && !Has(staying, name, settings.GetValueOrDefault(versions)))
-        || (settings.GetValueOrDefault("connection.url")?.Trim() is { } url && Opens(going, url) && !Opens(staying, url));
+    /// <summary>Whether a connector with these settings cannot start without the plug-ins that are being removed.</summary>
+    internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> going, List<Plugin> staying)
+    {
+        foreach (var (setting, value) in settings)
+        {
+            if (VersionSettingOf(setting) is not { } versionSetting || value is null)
+            {
+                continue;
+            }
+
+            var className = value.Trim();
+            var versions = settings.GetValueOrDefault(versionSetting);
+            if (Has(going, className, versions) && !Has(staying, className, versions))
+            {
+                return true;
+            }
+        }
+
+        var url = settings.GetValueOrDefault("connection.url")?.Trim();
+        return url is not null && Opens(going, url) && !Opens(staying, url);
+    }
+
+    private static IEnumerable<Plugin> FindPackagePlugins(
+        ConnectorPackage package, IReadOnlyList<Plugin> plugins, IReadOnlyList<PluginFolder> folders)
+    {
+        if (package.Folder is not null)
+        {
+            return folders.Where(folder => folder.Path == package.Folder).SelectMany(folder => folder.Plugins);
+        }
+
+        var builtInPlugins = plugins.Except(folders.SelectMany(folder => folder.Plugins));
+        return builtInPlugins.Where(plugin => plugin.Type.Assembly.GetName().Name == package.Id);
+    }
 
     private static bool Opens(List<Plugin> plugins, string url) => plugins.Exists(plugin =>
     {
@@ -145,14 +179,14 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     private static void RequireUnused(Worker worker, List<SharedPackage> packages)
     {
         var paths = packages.ConvertAll(worker.Packages!.Folder.PathOf);
-        var going = worker.Plugins.Folders.Where(folder => paths.Contains(folder.Path)).SelectMany(folder => folder.Plugins).ToList();
-        var staying = worker.Plugins.All.Except(going).ToList();
-        var users = worker.Store.Connectors.Values.Where(connector => Needs(connector.Settings, going, staying))
+        var removedPlugins = worker.Plugins.Folders.Where(folder => paths.Contains(folder.Path)).SelectMany(folder => folder.Plugins).ToList();
+        var remainingPlugins = worker.Plugins.All.Except(removedPlugins).ToList();
+        var dependentConnectors = worker.Store.Connectors.Values.Where(connector => Needs(connector.Settings, removedPlugins, remainingPlugins))
             .Select(connector => connector.Name).ToList();
-        if (users.Count > 0)
+        if (dependentConnectors.Count > 0)
         {
             throw new RejectedException(
-                StatusCodes.Status409Conflict, $"{packages[0].Id} is in use. Delete or change these connectors first: {string.Join(", ", users)}");
+                StatusCodes.Status409Conflict, $"{packages[0].Id} is in use. Delete or change these connectors first: {string.Join(", ", dependentConnectors)}");
         }
     }
 
@@ -161,7 +195,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         ConnectorSettings.Class => "connector.plugin.version",
         "key.converter" or "value.converter" or "header.converter" => $"{setting}.plugin.version",
-        _ => setting.Split('.') is ["transforms" or "predicates", _, .., "type"] ? $"{setting[..^"type".Length]}plugin.version" : null,
+        _ when setting.Split('.') is ["transforms" or "predicates", _, .., "type"] => $"{setting[..^"type".Length]}plugin.version",
+        _ => null,
     };
 
     private static bool Has(List<Plugin> plugins, string name, string? versions)
@@ -193,7 +228,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             json.WriteString("installed_by", shared.InstalledBy);
             json.WriteNumber("installed_at", shared.InstalledAtMs);
             json.WriteStartArray("nodes");
-            // A node that is still busy with the last change has what it had before. One that has missed two changes is taken to be gone.
+            // A node that is still applying the last change is shown with its previous report. A node that has missed
+            // two changes is assumed to be gone.
             var reports = worker.Packages.Log?.Reports.Values ?? [];
             foreach (var report in reports.Where(report => report.List >= list.Previous && report.Problems.ContainsKey(shared.FolderName)))
             {
@@ -214,8 +250,13 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         json.WriteString("version", package.Version);
         json.WriteString("description", package.Description);
         ConnectRequests.WriteTexts(json, "types", package.Kinds);
-        json.WriteString(
-            "state", package.State switch { PackageState.BuiltIn => "BUILT_IN", PackageState.Installed => "INSTALLED", _ => "AVAILABLE" });
+        var state = package.State switch
+        {
+            PackageState.BuiltIn => "BUILT_IN",
+            PackageState.Installed => "INSTALLED",
+            _ => "AVAILABLE",
+        };
+        json.WriteString("state", state);
         json.WriteString("support", package.IsOfMilena ? "built-in" : "community");
         json.WriteString("authors", package.Authors);
         json.WriteString("license", package.License);

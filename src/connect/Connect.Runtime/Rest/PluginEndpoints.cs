@@ -16,10 +16,13 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
-            foreach (var plugin in worker.Plugins.All
-                .Where(plugin => connectorsOnly ? plugin.Kind is PluginKind.Source or PluginKind.Sink : plugin.Kind != PluginKind.Database)
-                .OrderBy(plugin => plugin.Kind).ThenBy(plugin => plugin.ClassName, StringComparer.Ordinal)
-                .ThenBy(plugin => PluginVersions.Of(plugin.Version)))
+            var plugins = worker.Plugins.All
+                .Where(plugin => plugin.Kind != PluginKind.Database)
+                .Where(plugin => !connectorsOnly || IsConnector(plugin))
+                .OrderBy(plugin => plugin.Kind)
+                .ThenBy(plugin => plugin.ClassName, StringComparer.Ordinal)
+                .ThenBy(plugin => PluginVersions.Of(plugin.Version));
+            foreach (var plugin in plugins)
             {
                 json.WriteStartObject();
                 json.WriteString("class", plugin.ClassName);
@@ -45,16 +48,19 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         var name = context.PathValue("plugin")!;
         var version = context.Request.Query["version"].FirstOrDefault();
         var (plugin, config) = Find(worker.Plugins, name, version);
-        var keys = plugin.Kind is PluginKind.Source or PluginKind.Sink
-            ? config.Concat(ConnectorSettings.Common).Concat(RunnerSettings.Of(plugin.Kind))
-            : config;
+        IEnumerable<ConfigKey> keys = config;
+        if (IsConnector(plugin))
+        {
+            keys = keys.Concat(ConnectorSettings.Common).Concat(RunnerSettings.Of(plugin.Kind));
+        }
+
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
-            var order = new Dictionary<string, int>();
+            var countsByGroup = new Dictionary<string, int>();
             foreach (var key in keys)
             {
-                WriteDefinition(json, key, order);
+                WriteDefinition(json, key, countsByGroup);
             }
 
             json.WriteEndArray();
@@ -66,10 +72,10 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         var worker = await requests.WorkerAsync(context);
         var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
         var name = context.PathValue("plugin")!;
-        if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } given && worker.Plugins.FindConnector(given)?.ClassName is var known
-            && known != worker.Plugins.FindConnector(name)?.ClassName)
+        if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } className
+            && worker.Plugins.FindConnector(className)?.ClassName != worker.Plugins.FindConnector(name)?.ClassName)
         {
-            throw ConnectRequests.BadRequest($"connector.class is {given}, and the URL names {name}. Use the same class in both.");
+            throw ConnectRequests.BadRequest($"connector.class is {className}, and the URL names {name}. Use the same class in both.");
         }
 
         settings.TryAdd(ConnectorSettings.Class, name);
@@ -81,20 +87,13 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
             json.WriteNumber("error_count", results.Sum(result => result.Errors.Count));
             ConnectRequests.WriteTexts(json, "groups", results.Select(result => result.Key.Group).OfType<string>().Distinct());
             json.WriteStartArray("configs");
-            var order = new Dictionary<string, int>();
+            var countsByGroup = new Dictionary<string, int>();
             foreach (var result in results)
             {
                 json.WriteStartObject();
                 json.WritePropertyName("definition");
-                WriteDefinition(json, result.Key, order);
-                json.WriteStartObject("value");
-                json.WriteString("name", result.Key.Name);
-                var isPassword = result.Key.Type == ConfigType.Password && result.Value is not null;
-                json.WriteString("value", isPassword ? Password.Hidden : Redactor.Shown(result.Key.Name, result.Value));
-                ConnectRequests.WriteTexts(json, "recommended_values", result.Recommended);
-                ConnectRequests.WriteTexts(json, "errors", result.Errors);
-                json.WriteBoolean("visible", result.IsVisible);
-                json.WriteEndObject();
+                WriteDefinition(json, result.Key, countsByGroup);
+                WriteValidatedValue(json, result);
                 json.WriteEndObject();
             }
 
@@ -104,15 +103,22 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         });
     }
 
+    private static bool IsConnector(Plugin plugin) => plugin.Kind is PluginKind.Source or PluginKind.Sink;
+
     private static (Plugin Plugin, ConfigDefinition Config) Find(PluginCatalog plugins, string name, string? version)
     {
         try
         {
-            return Enum.GetValues<PluginKind>().Except([PluginKind.Database])
-                .Select(kind => plugins.Find(kind, name, version)).OfType<Plugin>().FirstOrDefault() is { } plugin
-                ? (plugin, Validation.ConfigOf(plugin))
-                : throw new RejectedException(
-                    StatusCodes.Status404NotFound, $"Unknown plugin {name}{(version is null ? "" : $" in a version that fits {version}")}.");
+            foreach (var kind in Enum.GetValues<PluginKind>().Except([PluginKind.Database]))
+            {
+                if (plugins.Find(kind, name, version) is { } plugin)
+                {
+                    return (plugin, Validation.ConfigOf(plugin));
+                }
+            }
+
+            var versionNote = version is null ? "" : $" in a version that fits {version}";
+            throw new RejectedException(StatusCodes.Status404NotFound, $"Unknown plugin {name}{versionNote}.");
         }
         catch (ConfigException e)
         {
@@ -120,8 +126,21 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         }
     }
 
-    /// <param name="order">How many settings each group has had so far.</param>
-    private static void WriteDefinition(Utf8JsonWriter json, ConfigKey key, Dictionary<string, int> order)
+    private static void WriteValidatedValue(Utf8JsonWriter json, ConfigResult result)
+    {
+        json.WriteStartObject("value");
+        json.WriteString("name", result.Key.Name);
+        var isPassword = result.Key.Type == ConfigType.Password && result.Value is not null;
+        var displayValue = isPassword ? Password.Hidden : Redactor.Shown(result.Key.Name, result.Value);
+        json.WriteString("value", displayValue);
+        ConnectRequests.WriteTexts(json, "recommended_values", result.Recommended);
+        ConnectRequests.WriteTexts(json, "errors", result.Errors);
+        json.WriteBoolean("visible", result.IsVisible);
+        json.WriteEndObject();
+    }
+
+    /// <param name="countsByGroup">How many settings each group has had so far.</param>
+    private static void WriteDefinition(Utf8JsonWriter json, ConfigKey key, Dictionary<string, int> countsByGroup)
     {
         json.WriteStartObject();
         json.WriteString("name", key.Name);
@@ -134,7 +153,14 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         json.WriteString("width", key.Width.ToString().ToUpperInvariant());
         json.WriteString("display_name", key.DisplayName ?? key.Name);
         ConnectRequests.WriteTexts(json, "dependents", key.Dependents);
-        json.WriteNumber("order_in_group", key.Group is null ? -1 : order[key.Group] = order.GetValueOrDefault(key.Group) + 1);
+        var orderInGroup = -1;
+        if (key.Group is not null)
+        {
+            orderInGroup = countsByGroup.GetValueOrDefault(key.Group) + 1;
+            countsByGroup[key.Group] = orderInGroup;
+        }
+
+        json.WriteNumber("order_in_group", orderInGroup);
         json.WriteEndObject();
     }
 }

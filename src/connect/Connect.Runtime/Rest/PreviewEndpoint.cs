@@ -19,9 +19,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
 
     public async Task ShowAsync(HttpContext context)
     {
-        var count = context.Request.Query["count"].FirstOrDefault() is not { } text ? DefaultCount
-            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var given) && given is > 0 and <= MaxCount ? given
-            : throw ConnectRequests.BadRequest($"'{text}' is no value for count: it takes a whole number from 1 to {MaxCount}.");
+        var count = ReadCountParameter(context);
         var worker = await requests.WorkerAsync(context);
         var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
         settings[ConnectorSettings.Class] = context.PathValue("plugin")!;
@@ -53,15 +51,24 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
             json.WriteStartArray("records");
             records.ForEach(record => json.WriteRawValue(record.ToString()));
             json.WriteEndArray();
-            json.WriteStartArray("notes");
-            foreach (var note in notes.Distinct().TakeLast(MaxNotes))
-            {
-                json.WriteStringValue(note);
-            }
-
-            json.WriteEndArray();
+            ConnectRequests.WriteTexts(json, "notes", notes.Distinct().TakeLast(MaxNotes));
             json.WriteEndObject();
         });
+    }
+
+    private static int ReadCountParameter(HttpContext context)
+    {
+        if (context.Request.Query["count"].FirstOrDefault() is not { } text)
+        {
+            return DefaultCount;
+        }
+
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxCount)
+        {
+            throw ConnectRequests.BadRequest($"'{text}' is no value for count: it takes a whole number from 1 to {MaxCount}.");
+        }
+
+        return count;
     }
 
     private async Task ReadAsync(

@@ -19,12 +19,19 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
         foreach (var (name, placeholder) in settings.Where(setting => Redactor.IsPlaceholder(setting.Value)).ToList())
         {
             var takesSecret = new ConnectorSecrets(settings, parts).IsSecret(name, placeholder);
-            if (old?.Settings.GetValueOrDefault(name) is { } stored
-                && (takesSecret || stored == placeholder || new ConnectorSecrets(old.Settings, parts).IsSecret(name, stored)))
+            if (old?.Settings.GetValueOrDefault(name) is { } stored)
             {
-                settings[name] = stored;
+                var standsForStoredValue = takesSecret
+                    || stored == placeholder
+                    || new ConnectorSecrets(old.Settings, parts).IsSecret(name, stored);
+                if (standsForStoredValue)
+                {
+                    settings[name] = stored;
+                    continue;
+                }
             }
-            else if (takesSecret || !TakesAnyText(name))
+
+            if (takesSecret || !TakesAnyText(name))
             {
                 throw ConnectRequests.BadRequest($"{name} is '{placeholder}', which is only shown in place of a secret. Give the real value.");
             }
@@ -42,11 +49,15 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
         }
 
         var secrets = new ConnectorSecrets(connector, worker.Parts);
-        var values = connector.Where(setting => secrets.IsSecret(setting.Key, setting.Value)).Select(setting => setting.Value).ToHashSet();
-        return settings.ToDictionary(setting => setting.Key, setting => IsHidden(setting.Key, setting.Value) ? Redactor.Hidden : setting.Value);
+        var secretValues = connector.Where(setting => secrets.IsSecret(setting.Key, setting.Value)).Select(setting => setting.Value).ToHashSet();
+        return settings.ToDictionary(setting => setting.Key, setting => RedactValue(setting.Key, setting.Value));
 
-        // A connector may pass a secret to its tasks under another name.
-        bool IsHidden(string name, string? value) => secrets.IsSecret(name, value) || (!connector.ContainsKey(name) && values.Contains(value));
+        string? RedactValue(string name, string? value)
+        {
+            // A connector may pass a secret to its tasks under another name.
+            var isRenamedSecret = !connector.ContainsKey(name) && secretValues.Contains(value);
+            return secrets.IsSecret(name, value) || isRenamedSecret ? Redactor.Hidden : value;
+        }
     }
 
     /// <summary>Whether a setting may mean a placeholder as text for records, as the replacement of MaskField does.</summary>
