@@ -160,7 +160,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
-            for (var index = 0; index < CountListedTasks(connector); index++)
+            for (var index = 0; index < connector.ListedTaskCount; index++)
             {
                 json.WriteStartObject();
                 json.WritePropertyName("id");
@@ -200,9 +200,6 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         };
     }
 
-    private static int CountListedTasks(ConnectorConfig connector) =>
-        connector.Target == TargetState.Stopped ? 0 : connector.Tasks.Length;
-
     /// <summary>A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.</summary>
     private static Dictionary<string, string?> TaskSettingsOf(Worker worker, ConnectorConfig connector, int index)
     {
@@ -228,7 +225,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         json.WritePropertyName("config");
         ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings));
         json.WriteStartArray("tasks");
-        for (var index = 0; index < CountListedTasks(connector); index++)
+        for (var index = 0; index < connector.ListedTaskCount; index++)
         {
             WriteTask(json, connector.Name, index);
         }

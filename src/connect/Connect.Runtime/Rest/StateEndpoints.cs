@@ -16,9 +16,9 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public async Task GetTaskAsync(HttpContext context)
     {
-        string Unknown(string name) => $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
-        var (worker, connector) = await requests.ConnectorAsync(context, Unknown);
-        var task = TaskOf(context, connector, Unknown);
+        string DescribeUnknownTask(string name) => $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
+        var (worker, connector) = await requests.ConnectorAsync(context, DescribeUnknownTask);
+        var task = TaskOf(context, connector, DescribeUnknownTask);
         await ConnectRequests.RespondAsync(
             context, json => WriteStatus(json, task, worker.Store.Statuses.Find(connector.Name, task), FindUnconfirmed(worker, connector)));
     }
@@ -26,9 +26,15 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     public async Task SetTargetAsync(HttpContext context, TargetState target)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        await (target == TargetState.Stopped ? Task.CompletedTask : MirroredConnectors.TakeAsync(worker, connector, context.RequestAborted));
+        var isStopping = target == TargetState.Stopped;
+        if (!isStopping)
+        {
+            await MirroredConnectors.TakeAsync(worker, connector, context.RequestAborted);
+        }
+
         await worker.Store.WriteConfigsAsync([ConfigReplay.Target(connector.Name, target)], context.RequestAborted);
-        await ConnectRequests.RespondAsync(context, target == TargetState.Stopped ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted);
+        var status = isStopping ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted;
+        await ConnectRequests.RespondAsync(context, status);
     }
 
     /// <summary>
@@ -59,15 +65,23 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         var includeTasks = ConnectRequests.Flag(context, "includeTasks");
         var onlyFailed = ConnectRequests.Flag(context, "onlyFailed");
         // Take the statuses before the request is written: a failed job may run again before the write completes.
-        var response = StateJson.WriteValue(
-            json => Write(
-                json, worker, connector,
-                job => (!onlyFailed || job.State == PluginStatus.Failed) ? job with { State = PluginStatus.Restarting } : job, includeTasks));
+        var response = StateJson.WriteValue(json => Write(json, worker, connector, MarkRestarting, includeTasks));
         await worker.Store.WriteConfigsAsync(
             [ConfigReplay.Restart(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
-        await (includeTasks || onlyFailed
-            ? context.WriteAsync(response, StatusCodes.Status202Accepted)
-            : ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent));
+        if (includeTasks || onlyFailed)
+        {
+            await context.WriteAsync(response, StatusCodes.Status202Accepted);
+        }
+        else
+        {
+            await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
+        }
+
+        PluginStatus MarkRestarting(PluginStatus status)
+        {
+            var willRestart = !onlyFailed || status.State == PluginStatus.Failed;
+            return willRestart ? status with { State = PluginStatus.Restarting } : status;
+        }
     }
 
     public async Task RestartTaskAsync(HttpContext context)
@@ -90,13 +104,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         {
             json.WriteStartObject();
             json.WriteStartObject(connector);
-            json.WriteStartArray("topics");
-            foreach (var topic in worker.Store.Statuses.TopicsOf(connector))
-            {
-                json.WriteStringValue(topic);
-            }
-
-            json.WriteEndArray();
+            ConnectRequests.WriteTexts(json, "topics", worker.Store.Statuses.TopicsOf(connector));
             json.WriteEndObject();
             json.WriteEndObject();
         });
@@ -132,10 +140,12 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WritePropertyName("connector");
         WriteStatus(json, null, Changed(statuses.Find(connector.Name, null), change), unconfirmed);
         json.WriteStartArray("tasks");
-        for (var index = 0; index < connector.Tasks.Length && connector.Target != TargetState.Stopped; index++)
+        var taskChange = changeTasks ? change : null;
+        for (var index = 0; index < connector.ListedTaskCount; index++)
         {
             var rate = withRates ? statuses.RateOf(new JobId(connector.Name, index)) : null;
-            WriteStatus(json, index, Changed(statuses.Find(connector.Name, index), changeTasks ? change : null), unconfirmed, rate);
+            var status = Changed(statuses.Find(connector.Name, index), taskChange);
+            WriteStatus(json, index, status, unconfirmed, rate);
         }
 
         json.WriteEndArray();
@@ -146,8 +156,12 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     private static PluginStatus? Changed(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) =>
         status is null || change is null ? status : change(status);
 
-    private static string? FindUnconfirmed(Worker worker, ConnectorConfig connector) => worker.FindUnconfirmed(
-        ConnectRequests.TypeOf(worker, connector.Settings) == "sink" ? SinkGroup.Of(connector) : null);
+    private static string? FindUnconfirmed(Worker worker, ConnectorConfig connector)
+    {
+        var isSink = ConnectRequests.TypeOf(worker, connector.Settings) == "sink";
+        var consumerGroup = isSink ? SinkGroup.Of(connector) : null;
+        return worker.FindUnconfirmed(consumerGroup);
+    }
 
     private static void WriteStatus(Utf8JsonWriter json, int? task, PluginStatus? status, string? unconfirmed, double? rate = null)
     {
@@ -157,7 +171,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
             json.WriteNumber("id", index);
         }
 
-        // No worker has taken it yet.
+        // A job has no status until a worker has taken it.
         json.WriteString("state", status?.State ?? PluginStatus.Unassigned);
         json.WriteString("worker_id", status?.Worker ?? "");
         if (status?.Version is { } version)
@@ -193,11 +207,11 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     private static string UnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
 
-    private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> unknown)
+    private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> describeUnknown)
     {
-        if (!int.TryParse(context.PathValue("task"), out var task) || task < 0 || task >= connector.Tasks.Length || connector.Target == TargetState.Stopped)
+        if (!int.TryParse(context.PathValue("task"), out var task) || task < 0 || task >= connector.ListedTaskCount)
         {
-            throw new RejectedException(StatusCodes.Status404NotFound, unknown(connector.Name));
+            throw new RejectedException(StatusCodes.Status404NotFound, describeUnknown(connector.Name));
         }
 
         return task;

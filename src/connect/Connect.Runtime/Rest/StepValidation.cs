@@ -5,6 +5,10 @@ namespace Milena.Connect.Runtime.Rest;
 /// <summary>Checks each transform and predicate of a connector, also a predicate that no transform uses.</summary>
 internal static class StepValidation
 {
+    // The positions of the two settings that every step's results begin with.
+    private const int ClassIndex = 0;
+    private const int VersionIndex = 1;
+
     private static readonly ConfigKey[] PredicateKeys =
     [
         new(TransformChain.Negate, ConfigType.Boolean, "Whether the transform is for records that its predicate does not match.")
@@ -16,76 +20,104 @@ internal static class StepValidation
 
     /// <summary>The settings of all steps under their full names. Forms show each step in a group of its own.</summary>
     public static IEnumerable<ConfigResult> Of(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins) =>
-        from step in new[]
+        ValidateSteps(PluginKind.Transformation, ConnectorSettings.Transforms, "Transforms", settings, plugins)
+            .Concat(ValidateSteps(PluginKind.Predicate, ConnectorSettings.Predicates, "Predicates", settings, plugins));
+
+    private static IEnumerable<ConfigResult> ValidateSteps(
+        PluginKind kind, string listSetting, string group, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    {
+        foreach (var alias in settings.ListOf(listSetting).Distinct())
         {
-            (Kind: PluginKind.Transformation, List: ConnectorSettings.Transforms, Group: "Transforms"),
-            (Kind: PluginKind.Predicate, List: ConnectorSettings.Predicates, Group: "Predicates"),
+            foreach (var result in Check(kind, $"{listSetting}.{alias}.", alias, settings, plugins))
+            {
+                yield return result with { Key = result.Key with { Group = $"{group}: {alias}" } };
+            }
         }
-        from alias in settings.ListOf(step.List).Distinct()
-        from result in Check(step.Kind, $"{step.List}.{alias}.", alias, settings, plugins)
-        select result with { Key = result.Key with { Group = $"{step.Group}: {alias}" } };
+    }
 
     private static List<ConfigResult> Check(
         PluginKind kind, string prefix, string alias, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
-        var own = settings.Under(prefix);
+        var stepSettings = settings.Under(prefix);
         var isTransform = kind == PluginKind.Transformation;
-        var plugin = own.GetValueOrDefault(TransformChain.Type) is { } given
-            ? plugins.Find(kind, given, own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin))
-            : null;
-        List<ConfigResult> results =
-        [
-            .. Validation.ValidateUnder(
-                prefix,
-                [.. ClassKeysOf(kind, alias), .. plugin is null ? [] : Validation.ConfigOf(plugin), .. isTransform ? PredicateKeys : []],
-                settings)
-        ];
-        var ofKind = plugins.All.Where(known => known.Kind == kind).ToList();
-        results[0] = results[0] with { Recommended = [.. ofKind.Select(known => known.ClassName).Distinct().Order(StringComparer.Ordinal)] };
-        var versions = ofKind.Where(known => known.ClassName == plugin?.ClassName).Select(known => known.Version);
-        results[1] = results[1] with { Recommended = [.. versions] };
+        Plugin? plugin = null;
+        if (stepSettings.GetValueOrDefault(TransformChain.Type) is { } className)
+        {
+            plugin = plugins.Find(kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+        }
+
+        List<ConfigKey> keys = [.. ClassKeysOf(kind, alias)];
+        if (plugin is not null)
+        {
+            keys.AddRange(Validation.ConfigOf(plugin));
+        }
+
+        if (isTransform)
+        {
+            keys.AddRange(PredicateKeys);
+        }
+
+        List<ConfigResult> results = [.. Validation.ValidateUnder(prefix, keys, settings)];
+        RecommendClassesAndVersions(results, [.. plugins.All.Where(candidate => candidate.Kind == kind)], plugin);
         if (results.Exists(result => result.Errors.Count > 0))
         {
             return results;
         }
 
-        Try(TransformChain.Type, () =>
-        {
-            if (!isTransform)
-            {
-                _ = TransformChain.CreatePredicate(plugins, settings, alias);
-                return;
-            }
-
-            TransformChain.CreateTransform(plugins, settings, alias).Dispose();
-            if (own.GetValueOrDefault(TransformChain.PredicateName) is null
-                && bool.TryParse(own.GetValueOrDefault(TransformChain.Negate), out var isNegated) && isNegated)
-            {
-                throw new ConfigException(
-                    $"'{prefix}{TransformChain.Negate}' has no predicate to reverse. Set '{prefix}{TransformChain.PredicateName}', or remove it.");
-            }
-        });
+        // Some errors show only when the plug-in is started.
         if (isTransform)
         {
-            Try(TransformChain.PredicateName, () => TransformChain.PredicateOf(settings, alias));
+            RunCheck(results, prefix, TransformChain.Type, () =>
+            {
+                TransformChain.CreateTransform(plugins, settings, alias).Dispose();
+                EnsureNegateHasPredicate(prefix, stepSettings);
+            });
+            RunCheck(results, prefix, TransformChain.PredicateName, () => TransformChain.PredicateOf(settings, alias));
+        }
+        else
+        {
+            RunCheck(results, prefix, TransformChain.Type, () => TransformChain.CreatePredicate(plugins, settings, alias));
         }
 
         return results;
+    }
 
-        void Try(string faulty, Action check)
+    private static void RecommendClassesAndVersions(List<ConfigResult> results, List<Plugin> candidates, Plugin? selected)
+    {
+        var classNames = candidates.Select(plugin => plugin.ClassName).Distinct().Order(StringComparer.Ordinal);
+        var versions = candidates.Where(plugin => plugin.ClassName == selected?.ClassName).Select(plugin => plugin.Version);
+        results[ClassIndex] = results[ClassIndex] with { Recommended = [.. classNames] };
+        results[VersionIndex] = results[VersionIndex] with { Recommended = [.. versions] };
+    }
+
+    private static void EnsureNegateHasPredicate(string prefix, Dictionary<string, string?> stepSettings)
+    {
+        var isNegated = bool.TryParse(stepSettings.GetValueOrDefault(TransformChain.Negate), out var flag) && flag;
+        if (isNegated && stepSettings.GetValueOrDefault(TransformChain.PredicateName) is null)
         {
-            try
+            throw new ConfigException(
+                $"'{prefix}{TransformChain.Negate}' has no predicate to reverse. Set '{prefix}{TransformChain.PredicateName}', or remove it.");
+        }
+    }
+
+    /// <summary>Records a check's error at the setting that its message names, or else at the fallback setting.</summary>
+    private static void RunCheck(List<ConfigResult> results, string prefix, string fallbackSetting, Action check)
+    {
+        try
+        {
+            check();
+        }
+        catch (ConfigException e)
+        {
+            // A plug-in that refuses a value when it starts names the setting without the prefix.
+            var index = results.FindIndex(
+                result => e.Message.Contains($"not valid for {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
+            if (index < 0)
             {
-                check();
+                index = results.FindIndex(result => result.Key.Name == prefix + fallbackSetting);
             }
-            catch (ConfigException e)
-            {
-                // A plug-in that refuses a value when it starts names the setting without the prefix.
-                var at = results.FindIndex(
-                    result => e.Message.Contains($"not valid for {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
-                at = at >= 0 ? at : results.FindIndex(result => result.Key.Name == prefix + faulty);
-                results[at] = results[at] with { Errors = [e.Message] };
-            }
+
+            results[index] = results[index] with { Errors = [e.Message] };
         }
     }
 

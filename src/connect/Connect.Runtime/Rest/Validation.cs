@@ -32,8 +32,9 @@ internal static class Validation
         var errors = results.SelectMany(result => result.Errors).Distinct().ToList();
         if (errors.Count > 0)
         {
+            var errorCount = errors.Count == 1 ? "an error" : $"{errors.Count} errors";
             throw ConnectRequests.BadRequest(
-                $"The connector's settings have {(errors.Count == 1 ? "an error" : $"{errors.Count} errors")}:\n{string.Join('\n', errors)}\n"
+                $"The connector's settings have {errorCount}:\n{string.Join('\n', errors)}\n"
                     + "PUT /connector-plugins/CLASS/config/validate tells which setting each belongs to."
                     + string.Concat(warnings.Select(warning => $"\nWarning: {warning.Message}")));
         }
@@ -50,26 +51,24 @@ internal static class Validation
             var resolved = parts.Resolve(settings);
             var plugin = ConnectorSettings.PluginOf(resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
             await using var connector = plugin.Create<Connector>();
-            List<ConfigResult> results =
-            [
-                .. ConnectorSettings.Common.Validate(resolved).Select(result => WithChoices(result, plugin, parts)),
-                .. RunnerSettings.Of(plugin.Kind).Validate(resolved),
-                .. StepValidation.Of(resolved, parts.Plugins),
-                .. connector.Config.Validate(resolved),
-            ];
-            results.AddRange(
-                [.. ConverterKeysOf(resolved, parts.Plugins).ExceptBy(results.Select(result => result.Key.Name), result => result.Key.Name)]);
+            var results = ValidateEachSetting(connector, plugin, resolved, parts);
+
             // Errors of a single setting come first. Checks across settings would only repeat them, and are skipped for these settings.
-            var wrong = results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).ToHashSet();
+            var invalidSettings = results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).ToHashSet();
             var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, parts)
-                .Where(problem => !wrong.Any(name => name == problem.Name || name.StartsWith($"{problem.Name}.", StringComparison.Ordinal))).ToList();
-            problems.AddRange(parts.Folders?.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, parts)) ?? []);
-            if (connector is SourceConnector source && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
+                .Where(problem => !invalidSettings.Any(name => IsSameOrNested(name, problem.Name)))
+                .ToList();
+            if (parts.Folders is { } folders)
             {
-                problems.AddRange(ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings).Where(problem => !wrong.Contains(problem.Name)));
+                problems.AddRange(folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, parts)));
             }
 
-            if (wrong.Count + problems.Count == 0)
+            if (connector is SourceConnector source && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
+            {
+                problems.AddRange(ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings).Where(problem => !invalidSettings.Contains(problem.Name)));
+            }
+
+            if (invalidSettings.Count == 0 && problems.Count == 0)
             {
                 problems.AddRange(await RequestAsync(connector, resolved, cancellation));
             }
@@ -106,6 +105,24 @@ internal static class Validation
         json.WriteEndArray();
     }
 
+    private static List<ConfigResult> ValidateEachSetting(
+        Connector connector, Plugin plugin, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+    {
+        List<ConfigResult> results =
+        [
+            .. ConnectorSettings.Common.Validate(settings).Select(result => WithChoices(result, plugin, parts)),
+            .. RunnerSettings.Of(plugin.Kind).Validate(settings),
+            .. StepValidation.Of(settings, parts.Plugins),
+            .. connector.Config.Validate(settings),
+        ];
+        var validatedNames = results.ConvertAll(result => result.Key.Name);
+        results.AddRange(ConverterKeysOf(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
+        return results;
+    }
+
+    private static bool IsSameOrNested(string setting, string parent) =>
+        setting == parent || setting.StartsWith($"{parent}.", StringComparison.Ordinal);
+
     /// <summary>Runs the connector's own validation on another thread, because it may call a server and block.</summary>
     private static async Task<IReadOnlyList<ConfigProblem>> RequestAsync(
         Connector connector, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
@@ -125,57 +142,68 @@ internal static class Validation
     }
 
     /// <summary>Whether the stored connector has a setting's value. Its class counts too, or a sink could write where a source has read.</summary>
-    private static bool IsStored(string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies parts) =>
-        parts.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings is { } stored
-        && stored.GetValueOrDefault(setting) == settings.GetValueOrDefault(setting)
-        && parts.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "")?.ClassName == plugin.ClassName;
+    private static bool IsStored(string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies parts)
+    {
+        var stored = parts.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
+        if (stored is null || stored.GetValueOrDefault(setting) != settings.GetValueOrDefault(setting))
+        {
+            return false;
+        }
+
+        var storedPlugin = parts.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "");
+        return storedPlugin?.ClassName == plugin.ClassName;
+    }
 
     private static void AddError(List<ConfigResult> results, ConfigProblem problem, IReadOnlyDictionary<string, string?> settings)
     {
-        var at = results.FindIndex(result => result.Key.Name == problem.Name);
-        if (at >= 0)
+        var index = results.FindIndex(result => result.Key.Name == problem.Name);
+        if (index >= 0)
         {
-            results[at] = results[at] with { Errors = [.. results[at].Errors, problem.Message] };
+            results[index] = results[index] with { Errors = [.. results[index].Errors, problem.Message] };
         }
         else
         {
-            results.Add(
-                new ConfigResult(
-                    new ConfigKey(problem.Name, ConfigType.String, ""), settings.GetValueOrDefault(problem.Name), [problem.Message], [], true));
+            var key = new ConfigKey(problem.Name, ConfigType.String, "");
+            var value = settings.GetValueOrDefault(problem.Name);
+            results.Add(new ConfigResult(key, value, Errors: [problem.Message], Recommended: [], IsVisible: true));
         }
     }
 
     /// <summary>Adds the defaults and choices that only the worker knows, for use in forms.</summary>
     private static ConfigResult WithChoices(ConfigResult result, Plugin connector, WorkerDependencies parts)
     {
-        var (otherwise, choices) = result.Key.Name switch
+        var (defaultValue, choices) = result.Key.Name switch
         {
             ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter =>
-                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), NamesOf(PluginKind.Converter)),
-            ConnectorSettings.HeaderConverter => (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), NamesOf(PluginKind.HeaderConverter)),
+                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.Converter)),
+            ConnectorSettings.HeaderConverter => (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
             ConnectorSettings.PluginVersion => (connector.Version, [connector.Version]),
             _ => (result.Key.Default, result.Recommended),
         };
-        return result with { Key = result.Key with { Default = otherwise }, Value = result.Value ?? otherwise, Recommended = choices };
+        return result with { Key = result.Key with { Default = defaultValue }, Value = result.Value ?? defaultValue, Recommended = choices };
 
-        IReadOnlyList<string> NamesOf(PluginKind kind) =>
+        IReadOnlyList<string> ListClassNames(PluginKind kind) =>
             [.. parts.Plugins.All.Where(plugin => plugin.Kind == kind).Select(plugin => plugin.ClassName).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Validates the settings of the converters that the connector names.</summary>
     private static IEnumerable<ConfigResult> ConverterKeysOf(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
-        return Of(ConnectorSettings.KeyConverter, PluginKind.Converter).Concat(Of(ConnectorSettings.ValueConverter, PluginKind.Converter))
-            .Concat(Of(ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter));
+        return ValidateConverter(ConnectorSettings.KeyConverter, PluginKind.Converter).Concat(ValidateConverter(ConnectorSettings.ValueConverter, PluginKind.Converter))
+            .Concat(ValidateConverter(ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter));
 
-        IReadOnlyList<ConfigResult> Of(string name, PluginKind kind)
+        IReadOnlyList<ConfigResult> ValidateConverter(string name, PluginKind kind)
         {
+            if (settings.GetValueOrDefault(name) is not { } className)
+            {
+                return [];
+            }
+
             try
             {
-                return settings.GetValueOrDefault(name) is { } given
-                    && plugins.Find(kind, given, settings.GetValueOrDefault($"{name}.{ConnectorSettings.VersionOfPlugin}")) is { } plugin
-                    ? ValidateUnder($"{name}.", ConfigOf(plugin), settings)
-                    : [];
+                var version = settings.GetValueOrDefault($"{name}.{ConnectorSettings.VersionOfPlugin}");
+                var plugin = plugins.Find(kind, className, version);
+                return plugin is null ? [] : ValidateUnder($"{name}.", ConfigOf(plugin), settings);
             }
             catch (ConfigException)
             {
@@ -189,12 +217,12 @@ internal static class Validation
     public static IReadOnlyList<ConfigResult> ValidateUnder(string prefix, IEnumerable<ConfigKey> keys, IReadOnlyDictionary<string, string?> settings)
     {
         // Drop the callbacks that depend on other settings: they look these up by their names without the prefix.
-        ConfigDefinition full =
+        ConfigDefinition prefixedDefinition =
         [
             .. keys.DistinctBy(key => key.Name).Select(
                 key => key with { Name = prefix + key.Name, DisplayName = key.DisplayName ?? key.Name, Recommend = null, IsVisible = null })
         ];
-        return full.Validate(settings);
+        return prefixedDefinition.Validate(settings);
     }
 
     public static ConfigDefinition ConfigOf(Plugin plugin) => plugin.Create<object>() switch
@@ -212,15 +240,22 @@ internal static class Validation
         ConfigResult result, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> resolved, Redactor redactor)
     {
         var secrets = resolved.Where(pair => !string.IsNullOrEmpty(pair.Value) && settings[pair.Key] != pair.Value).ToList();
-        return result with
+        var value = result.Value;
+        if (secrets.Count > 0)
         {
-            Value = secrets.Count == 0 ? result.Value : settings.GetValueOrDefault(result.Key.Name) ?? result.Value,
-            Errors =
-            [
-                .. result.Errors.Select(
-                    error => secrets.Aggregate(error, (text, secret) => text.Replace(secret.Value!, settings[secret.Key], StringComparison.Ordinal)))
-                    .Select(redactor.HideKnown)
-            ],
-        };
+            value = settings.GetValueOrDefault(result.Key.Name) ?? value;
+        }
+
+        return result with { Value = value, Errors = [.. result.Errors.Select(RedactError)] };
+
+        string RedactError(string error)
+        {
+            foreach (var (name, secret) in secrets)
+            {
+                error = error.Replace(secret!, settings[name], StringComparison.Ordinal);
+            }
+
+            return redactor.HideKnown(error);
+        }
     }
 }

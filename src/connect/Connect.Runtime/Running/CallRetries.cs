@@ -17,9 +17,14 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     /// <summary>The time left until the next call, but no more than <paramref name="max"/>: a task has other work during a long pause.</summary>
     public TimeSpan RestOfPause(TimeSpan max)
     {
-        var rest = IsFailing ? Pause - time.GetElapsedTime(_failedAt) : TimeSpan.Zero;
-        // Timers count whole milliseconds.
-        return rest < TimeSpan.FromMilliseconds(1) ? TimeSpan.Zero : rest < max ? rest : max;
+        var remaining = IsFailing ? Pause - time.GetElapsedTime(_failedAt) : TimeSpan.Zero;
+        if (remaining < TimeSpan.FromMilliseconds(1))
+        {
+            // Timers count whole milliseconds.
+            return TimeSpan.Zero;
+        }
+
+        return remaining < max ? remaining : max;
     }
 
     /// <summary>The call has succeeded, or is no longer needed.</summary>
@@ -36,7 +41,12 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     public bool TryAgain(RetriableException failure)
     {
         _failedAt = time.GetTimestamp();
-        _failingSince = _failures++ == 0 ? _failedAt : _failingSince;
+        if (_failures == 0)
+        {
+            _failingSince = _failedAt;
+        }
+
+        _failures++;
         task.SetFailure(FailureTracker.Calls, failure.Message);
         Pause = errors.PauseAfter(_failures, failure);
         return !errors.HasTriedLongEnough(time.GetElapsedTime(_failingSince));

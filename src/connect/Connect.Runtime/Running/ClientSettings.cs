@@ -30,36 +30,51 @@ internal static class ClientSettings
 
     /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A value is wrong.</exception>
-    public static ProducerOptions ProducerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker) =>
-        Read(connector, ProducerPrefix, OfProducer, Read(worker, WorkersProducer, OfProducer, new ProducerOptions()));
+    public static ProducerOptions ProducerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    {
+        var workerOptions = Read(worker, WorkersProducer, OfProducer, new ProducerOptions());
+        return Read(connector, ProducerPrefix, OfProducer, workerOptions);
+    }
 
     /// <inheritdoc cref="ProducerOf"/>
-    public static ConsumerOptions ConsumerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker) =>
-        Read(
-            connector, ConsumerPrefix, OfConsumer,
-            Read(worker, WorkersConsumer, OfConsumer, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout }));
+    public static ConsumerOptions ConsumerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    {
+        var defaults = new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout };
+        var workerOptions = Read(worker, WorkersConsumer, OfConsumer, defaults);
+        return Read(connector, ConsumerPrefix, OfConsumer, workerOptions);
+    }
 
     /// <summary>The options of the client under a task's producer or consumer.</summary>
     /// <param name="prefix"><see cref="ProducerPrefix"/> or <see cref="ConsumerPrefix"/>.</param>
     /// <param name="usual">The options of the worker's own client.</param>
     /// <exception cref="ConfigException">A value is wrong, or the connector names another cluster or login.</exception>
     public static ClientOptions ClientOf(
-        string prefix, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker, ClientOptions usual) =>
-        connector.Under(prefix).FirstOrDefault(pair => OfIdentity.Contains(pair.Key) && !string.IsNullOrEmpty(pair.Value)).Key is { } name
-            ? throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the credentials of their worker. Remove it.")
-            : Read(connector, prefix, OfClient, Read(worker, prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer, OfClient, usual));
-
-    private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> known, T options)
+        string prefix, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker, ClientOptions usual)
     {
-        var given = settings.Under(prefix);
-        // Apply the settings in the order of their table, because some depend on earlier ones.
-        foreach (var (name, read) in known)
+        foreach (var (name, value) in connector.Under(prefix))
         {
-            if (given.GetValueOrDefault(name) is { } text)
+            if (OfIdentity.Contains(name) && !string.IsNullOrEmpty(value))
+            {
+                throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the credentials of their worker. Remove it.");
+            }
+        }
+
+        var workerPrefix = prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer;
+        var workerOptions = Read(worker, workerPrefix, OfClient, usual);
+        return Read(connector, prefix, OfClient, workerOptions);
+    }
+
+    private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> setters, T options)
+    {
+        var values = settings.Under(prefix);
+        // Apply the settings in the order of their table, because some depend on earlier ones.
+        foreach (var (name, setOption) in setters)
+        {
+            if (values.GetValueOrDefault(name) is { } text)
             {
                 try
                 {
-                    options = read(options, text.Trim());
+                    options = setOption(options, text.Trim());
                 }
                 catch (Exception e) when (e is FormatException or OverflowException)
                 {

@@ -39,8 +39,15 @@ internal sealed class DeadLetters : IAsyncDisposable
     }
 
     /// <returns>Null where no topic is named.</returns>
-    public static DeadLetters? Create(TaskSetup setup, ConfigValues config, MilenaClient client, ProducerOptions options) =>
-        config.Find(TopicName) is { Length: > 0 } topic ? new DeadLetters(setup, config, topic, client.CreateProducer(options)) : null;
+    public static DeadLetters? Create(TaskSetup setup, ConfigValues config, MilenaClient client, ProducerOptions options)
+    {
+        if (config.Find(TopicName) is not { Length: > 0 } topic)
+        {
+            return null;
+        }
+
+        return new DeadLetters(setup, config, topic, client.CreateProducer(options));
+    }
 
     /// <summary>Remembers the original of a record for as long as the record is in use.</summary>
     public void TrackOriginal(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);
@@ -67,9 +74,9 @@ internal sealed class DeadLetters : IAsyncDisposable
         }
 
         ConnectMetrics.CountDeadLetter(_setup);
+        var headers = _hasContext ? [.. record.Headers, .. ContextOf(record, failure)] : record.Headers;
         await _producer.PostAsync(
-            _topic, record.Key, record.Value, _hasContext ? [.. record.Headers, .. ContextOf(record, failure)] : record.Headers,
-            timestamp: record.Timestamp, cancellation: cancellation);
+            _topic, record.Key, record.Value, headers, timestamp: record.Timestamp, cancellation: cancellation);
     }
 
     /// <summary>Completes when all queued records are written. Offsets past them must not be committed earlier.</summary>

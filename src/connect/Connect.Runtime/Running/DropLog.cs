@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Counts the records that one run of a connector or task reads and drops, and logs ever fewer of the drops.</summary>
+/// <summary>Counts the records that one run of a connector or task reads and drops. Drops are logged at a decreasing rate.</summary>
 internal sealed partial class DropLog(JobId job, WorkerDependencies parts, ILogger logger)
 {
     private readonly DropCounter _counter = parts.Drops?.Find(job) ?? new DropCounter(parts.Time);
@@ -14,7 +14,9 @@ internal sealed partial class DropLog(JobId job, WorkerDependencies parts, ILogg
     {
         var redactor = parts.Secrets.Of(job);
         var position = cause.Position is null ? null : redactor.HideKnown(cause.Position);
-        if (_counter.AddDropped(cause with { Cause = redactor.HideKnown(cause.Cause), Position = position }, count))
+        var redactedCause = cause with { Cause = redactor.HideKnown(cause.Cause), Position = position };
+        var shouldLog = _counter.AddDropped(redactedCause, count);
+        if (shouldLog)
         {
             var report = _counter.Report();
             Dropped(logger, job, report.Total, report.Last!);

@@ -10,8 +10,9 @@ namespace Milena.Connect.Runtime;
 /// <summary>Decides whether a failure is known to be about its record. Only then may <c>errors.tolerance</c> skip the record.</summary>
 internal static class ErrorClassifier
 {
-    public static bool IsRecordError(RecordFailure failure) => !Causes.IsOutOfMemory(failure.Cause) && failure switch
+    public static bool IsRecordError(RecordFailure failure) => failure switch
     {
+        _ when Causes.IsOutOfMemory(failure.Cause) => false,
         { Cause: DataException } => true,
         { Stage: ErrorStage.Produce } => failure.Cause is ClientException { Code: var code } && IsRecordError(code),
 
@@ -25,14 +26,25 @@ internal static class ErrorClassifier
         or ErrorCode.InvalidTopicException;
 
     /// <summary>What code throws when it meets a value that it cannot parse, or does not expect.</summary>
-    private static bool IsValueError(Exception error) => error
-        is DataException or FormatException or ArithmeticException or InvalidCastException or ArgumentException or JsonException
-        or InvalidDataException or EndOfStreamException or KeyNotFoundException or IndexOutOfRangeException or NullReferenceException
-        or InsufficientExecutionStackException or OutOfMemoryException
-        || (error is InvalidOperationException && error.Source?.StartsWith("System.Text.Json", StringComparison.Ordinal) == true);
+    private static bool IsValueError(Exception error) => error switch
+    {
+        DataException or FormatException or JsonException or InvalidDataException or EndOfStreamException => true,
+        ArithmeticException or InvalidCastException or ArgumentException => true,
+        KeyNotFoundException or IndexOutOfRangeException or NullReferenceException => true,
+        InsufficientExecutionStackException or OutOfMemoryException => true,
+        InvalidOperationException => error.Source?.StartsWith("System.Text.Json", StringComparison.Ordinal) == true,
+        _ => false,
+    };
 
-    private static bool IsAboutSystem(Exception error) => error
-        is RetriableException or ConfigException or (IOException and not EndOfStreamException) or UnauthorizedAccessException or SocketException
-        or TimeoutException or OperationCanceledException or DbException { IsTransient: true } or TypeLoadException or TypeInitializationException
-        || (error is HttpRequestException http && (int?)http.StatusCode is not (400 or 409 or 413 or 422));
+    private static bool IsAboutSystem(Exception error) => error switch
+    {
+        RetriableException or ConfigException => true,
+        (IOException and not EndOfStreamException) or UnauthorizedAccessException or SocketException => true,
+        TimeoutException or OperationCanceledException or DbException { IsTransient: true } => true,
+        TypeLoadException or TypeInitializationException => true,
+
+        // With these statuses, a server rejects the content of the request.
+        HttpRequestException http => (int?)http.StatusCode is not (400 or 409 or 413 or 422),
+        _ => false,
+    };
 }

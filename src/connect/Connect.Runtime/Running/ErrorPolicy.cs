@@ -70,8 +70,12 @@ internal sealed partial class ErrorPolicy
 
     /// <summary>The time before a failed call is repeated.</summary>
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
-    public TimeSpan PauseAfter(int failures, RetriableException failure) => TimeSpan.FromTicks(Math.Max(
-        (long)Math.Min(_maxPause.Ticks, MinBackoff.Ticks * Math.Pow(2, failures - 1)), Math.Min(failure.RetryAfter.Ticks, MaxRetryAfter.Ticks)));
+    public TimeSpan PauseAfter(int failures, RetriableException failure)
+    {
+        var backoffTicks = (long)Math.Min(_maxPause.Ticks, MinBackoff.Ticks * Math.Pow(2, failures - 1));
+        var requestedTicks = Math.Min(failure.RetryAfter.Ticks, MaxRetryAfter.Ticks);
+        return TimeSpan.FromTicks(Math.Max(backoffTicks, requestedTicks));
+    }
 
     /// <summary>Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.</summary>
     public bool HasTriedLongEnough(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
@@ -82,17 +86,17 @@ internal sealed partial class ErrorPolicy
     public async ValueTask<Attempt<T>> TryAsync<TRecord, T>(
         TRecord record, Func<TRecord, ProcessingContext, ValueTask<T?>> work, CancellationToken cancellation)
     {
-        var place = new ProcessingContext();
-        var start = 0L;
+        var processing = new ProcessingContext();
+        var firstFailureAt = 0L;
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                var result = await work(record, place);
+                var result = await work(record, processing);
                 ClearFailure(attempt);
                 return new Attempt<T>(result, null);
             }
-            catch (RetriableException e) when (MayTryAgain(ref start))
+            catch (RetriableException e) when (MayTryAgain(ref firstFailureAt))
             {
                 ConnectMetrics.CountRetry(_task.Setup);
                 _task.SetFailure(FailureTracker.Records, e.Message);
@@ -101,7 +105,7 @@ internal sealed partial class ErrorPolicy
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 ClearFailure(attempt);
-                var failure = new RecordFailure(place.Stage, place.ClassName, e);
+                var failure = new RecordFailure(processing.Stage, processing.ClassName, e);
                 ThrowIfNotTolerated(failure);
                 return new Attempt<T>(default, failure);
             }
@@ -140,15 +144,21 @@ internal sealed partial class ErrorPolicy
     public void Log(RecordFailure failure, Func<string> describe, RecordOrigin? origin = null)
     {
         var cause = $"{failure.Stage}: {failure.Cause.Message}";
-        _task.Drops.Add(origin is { } known
-            ? new DropCause(cause, Topic: known.Topic, Partition: known.Partition, Offset: known.Offset)
-            : new DropCause(cause, Position: describe()));
+        if (origin is (var topic, var partition, var offset))
+        {
+            _task.Drops.Add(new DropCause(cause, Topic: topic, Partition: partition, Offset: offset));
+        }
+        else
+        {
+            _task.Drops.Add(new DropCause(cause, Position: describe()));
+        }
+
         if (_isLogging)
         {
             ConnectMetrics.CountLogged(_task.Setup);
-            PassedOver(
-                _task.Logger, failure.Cause, $"{_task.Setup.Connector}-{_task.Setup.Index}", failure.Stage, failure.ClassName,
-                _isLoggingRecords ? $", where the record is {{{describe()}}}" : "");
+            var taskName = $"{_task.Setup.Connector}-{_task.Setup.Index}";
+            var recordNote = _isLoggingRecords ? $", where the record is {{{describe()}}}" : "";
+            PassedOver(_task.Logger, failure.Cause, taskName, failure.Stage, failure.ClassName, recordNote);
         }
     }
 
@@ -160,10 +170,15 @@ internal sealed partial class ErrorPolicy
         }
     }
 
-    private bool MayTryAgain(ref long start)
+    private bool MayTryAgain(ref long firstFailureAt)
     {
-        start = start == 0 ? _time.GetTimestamp() : start;
-        return _retryTimeout < TimeSpan.Zero || _time.GetElapsedTime(start) < _retryTimeout;
+        if (firstFailureAt == 0)
+        {
+            firstFailureAt = _time.GetTimestamp();
+        }
+
+        var retriesForever = _retryTimeout < TimeSpan.Zero;
+        return retriesForever || _time.GetElapsedTime(firstFailureAt) < _retryTimeout;
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "Error encountered in task {Task}. Executing stage '{Stage}' with class '{ClassName}'{Record}.")]

@@ -27,8 +27,10 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
     private const string BoundaryName = "transaction.boundary";
     private const string IntervalName = "transaction.boundary.interval.ms";
     private const string Group = "Exactly Once Support";
+    private const string Disabled = "disabled";
+    private const string Enabled = "enabled";
 
-    private static readonly string[] WorkerModes = ["disabled", "preparing", "enabled"];
+    private static readonly string[] WorkerModes = [Disabled, "preparing", Enabled];
 
     public static IReadOnlyList<ConfigKey> Keys { get; } =
     [
@@ -55,12 +57,12 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             $"The time between two transactions, in ms, with {BoundaryName}=interval. Without it, the worker's offset.flush.interval.ms.")
         {
             Importance = ConfigImportance.Low, Group = Group, DisplayName = "Transaction boundary interval", Width = ConfigWidth.Short,
-            FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null,
+            FindProblem = RequireNonNegative,
         },
         new(OffsetsTopic, ConfigType.String, "A topic for the offsets of this connector alone. Without it, they are in the topic of the workers.")
         {
             Importance = ConfigImportance.Low, Group = "offsets.topic", DisplayName = "Offsets topic", Width = ConfigWidth.Long,
-            FindProblem = value => string.IsNullOrWhiteSpace((string)value) ? "It cannot be empty" : null,
+            FindProblem = RequireNonBlank,
         },
     ];
 
@@ -68,14 +70,14 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
     /// <exception cref="ConfigException">The worker's setting has an unknown value.</exception>
     public static bool IsEnabled(IReadOnlyDictionary<string, string?> worker)
     {
-        var mode = worker.GetValueOrDefault(WorkerSupport) ?? WorkerModes[0];
+        var mode = worker.GetValueOrDefault(WorkerSupport) ?? Disabled;
         if (!WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase))
         {
             throw new ConfigException(
                 WorkerSupport, mode, $"Write one of {string.Join(", ", WorkerModes).ToUpperInvariant()}, in upper or lower case");
         }
 
-        return mode.Equals(WorkerModes[^1], StringComparison.OrdinalIgnoreCase);
+        return mode.Equals(Enabled, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
@@ -84,9 +86,10 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         var config = new ConfigDefinition();
         config.AddRange(Keys);
         var values = config.Parse(connector);
-        return new ExactlyOnce(
-            Enum.Parse<TransactionBoundary>(values.GetString(BoundaryName), ignoreCase: true),
-            connector.GetValueOrDefault(IntervalName) is null ? WorkerTimes.FlushIntervalOf(worker) : values.GetMs(IntervalName));
+        var boundary = Enum.Parse<TransactionBoundary>(values.GetString(BoundaryName), ignoreCase: true);
+        var hasInterval = connector.GetValueOrDefault(IntervalName) is not null;
+        var interval = hasInterval ? values.GetMs(IntervalName) : WorkerTimes.FlushIntervalOf(worker);
+        return new ExactlyOnce(boundary, interval);
     }
 
     /// <summary>Checks whether the connector supports what its settings require. Each setting must already be valid by itself.</summary>
@@ -101,14 +104,14 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
                     $"Exactly-once delivery is off for the sources of this worker. Start it with {WorkerSupport}=enabled.");
             }
 
-            if (connector.IsExactlyOnce(connector.Config.Parse(settings)) is not { } can)
+            if (connector.IsExactlyOnce(connector.Config.Parse(settings)) is not { } isSupported)
             {
                 yield return new ConfigProblem(
                     Support,
                     $"The connector does not say whether it can deliver exactly once. If you know that it can, set {Support}=requested, which runs "
                         + "it without this check.");
             }
-            else if (!can)
+            else if (!isSupported)
             {
                 yield return new ConfigProblem(Support,
                     $"With these settings, the connector cannot deliver exactly once. Change them, or set {Support}=requested.");
@@ -124,8 +127,14 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         }
     }
 
-    private static Func<object, string?> OneOf(params string[] values) =>
-        value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase)
-            ? null
-            : $"Write one of {string.Join(", ", values)}, in upper or lower case";
+    private static string? RequireNonNegative(object value) => (long)value < 0 ? "Write a number of at least 0" : null;
+
+    private static string? RequireNonBlank(object value) =>
+        string.IsNullOrWhiteSpace((string)value) ? "It cannot be empty" : null;
+
+    private static Func<object, string?> OneOf(params string[] values)
+    {
+        var problem = $"Write one of {string.Join(", ", values)}, in upper or lower case";
+        return value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase) ? null : problem;
+    }
 }

@@ -61,29 +61,41 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     protected override IReadOnlyList<SourceRecord> TakeArrived()
     {
         var arrived = _arrived;
-        _arrived = arrived.Count > 0 ? [] : arrived;
+        if (arrived.Count > 0)
+        {
+            _arrived = [];
+        }
+
         return arrived;
     }
 
     /// <summary>Transactions need an idempotent producer, whatever a connector's settings say.</summary>
     private static ProducerOptions ForTransactions(TaskSetup setup, ProducerOptions options)
     {
-        var ending = ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings);
+        var exactlyOnce = ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings);
         var offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings);
         var partitioner = options.Partitioner;
+
+        // A transaction that must last for the interval must not time out earlier.
+        var timeout = options.TransactionTimeout;
+        if (exactlyOnce.Boundary == TransactionBoundary.Interval && timeout <= exactlyOnce.Interval)
+        {
+            timeout += exactlyOnce.Interval;
+        }
+
         return options with
         {
             TransactionalId = setup.Parts.Fence!.IdOf(setup.Connector, setup.Index),
             Idempotent = true,
             Acks = -1,
             MaxInFlight = Math.Min(options.MaxInFlight, new ProducerOptions().MaxInFlight),
-            // A transaction that must last for the interval must not time out earlier.
-            TransactionTimeout = ending.Boundary == TransactionBoundary.Interval && options.TransactionTimeout <= ending.Interval
-                ? ending.Interval + options.TransactionTimeout
-                : options.TransactionTimeout,
-            // Compaction keeps the newest offset only if all of a key are in one partition.
+            TransactionTimeout = timeout,
             Partitioner = (topic, key, hasKey, partitions) =>
-                (topic == offsetTopic ? Partitioners.Murmur2Random : partitioner)(topic, key, hasKey, partitions),
+            {
+                // Compaction keeps the newest offset only if all records of a key are in one partition.
+                var choosePartition = topic == offsetTopic ? Partitioners.Murmur2Random : partitioner;
+                return choosePartition(topic, key, hasKey, partitions);
+            },
         };
     }
 
@@ -93,46 +105,58 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         {
             if (Gate.IsClosed)
             {
-                // End the transaction before pausing: it would time out, and block consumers until then.
-                await EndOpenAsync();
-                // The plug-in will continue after the records whose transaction it has not ended. So abort them now, and send them
-                // again after the pause.
-                var again = _open;
-                if (again.Count > 0)
-                {
-                    await (_transaction?.AbortAsync(Abandoned) ?? Task.CompletedTask);
-                    _transaction = null;
-                    _open = [];
-                    Memory.Shrink(Memory.Bytes);
-                    _offsets.Clear();
-                }
-
-                await RestAsync(stopping);
-                foreach (var record in again)
-                {
-                    await SendAsync(record);
-                }
+                await PauseAsync(stopping);
             }
 
             stopping.ThrowIfCancellationRequested();
             await ReportArrivedAsync();
-            var records = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0
-                ? await PollUntilDueAsync(stopping)
-                : await PollAsync(stopping);
+            var hasOpenInterval = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0;
+            var records = hasOpenInterval ? await PollUntilDueAsync(stopping) : await PollAsync(stopping);
             using var watch = WatchBatch(records.Count);
             foreach (var record in records)
             {
                 // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
                 await SendAsync(record);
-                await EndAsync(_wishes?.Take(record) ?? SourceTransactions.End.None);
+                await ApplyBoundaryAsync(_wishes?.Take(record) ?? SourceTransactions.End.None);
             }
 
-            await EndAsync(_settings.Boundary switch
+            var afterBatch = _settings.Boundary switch
             {
                 TransactionBoundary.Poll => SourceTransactions.End.Commit,
-                TransactionBoundary.Interval => IsDue() ? SourceTransactions.End.Commit : SourceTransactions.End.None,
+                TransactionBoundary.Interval when IsDue() => SourceTransactions.End.Commit,
+                TransactionBoundary.Interval => SourceTransactions.End.None,
                 _ => _wishes!.Take(),
-            });
+            };
+            await ApplyBoundaryAsync(afterBatch);
+        }
+    }
+
+    /// <summary>Waits without an open transaction until the task is resumed.</summary>
+    private async Task PauseAsync(CancellationToken stopping)
+    {
+        // End the transaction before pausing: it would time out, and block consumers until then.
+        await EndOpenAsync();
+
+        // The plug-in will continue after the records whose transaction it has not ended. So abort them now, and send
+        // them again after the pause.
+        var recordsToResend = _open;
+        if (recordsToResend.Count > 0)
+        {
+            if (_transaction is not null)
+            {
+                await _transaction.AbortAsync(Abandoned);
+                _transaction = null;
+            }
+
+            _open = [];
+            Memory.Shrink(Memory.Bytes);
+            _offsets.Clear();
+        }
+
+        await RestAsync(stopping);
+        foreach (var record in recordsToResend)
+        {
+            await SendAsync(record);
         }
     }
 
@@ -146,13 +170,14 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private async Task<IReadOnlyList<SourceRecord>> PollUntilDueAsync(CancellationToken stopping)
     {
         using var polling = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var polled = PollAsync(polling.Token);
+        var poll = PollAsync(polling.Token);
         try
         {
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            var left = TimeLeft();
-            if (await Task.WhenAny(polled, Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, Setup.Parts.Time, waiting.Token)) != polled
-                && !stopping.IsCancellationRequested)
+            var remaining = TimeSpan.FromTicks(Math.Max(0, TimeLeft().Ticks));
+            var intervalEnd = Task.Delay(remaining, Setup.Parts.Time, waiting.Token);
+            var firstCompleted = await Task.WhenAny(poll, intervalEnd);
+            if (firstCompleted == intervalEnd && !stopping.IsCancellationRequested)
             {
                 await CommitAsync();
             }
@@ -164,11 +189,11 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             // Wait for the poll, because the plug-in must not be called again before it has returned.
             BeginToEnd();
             await polling.CancelAsync();
-            await ((Task)polled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)poll).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
 
-        return await polled;
+        return await poll;
     }
 
     private async ValueTask SendAsync(SourceRecord record)
@@ -200,12 +225,12 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         _open.Add(record);
     }
 
-    private async Task EndAsync(SourceTransactions.End end)
+    private async Task ApplyBoundaryAsync(SourceTransactions.End end)
     {
-        if (end == SourceTransactions.End.Abort && _transaction is { } open)
+        if (end == SourceTransactions.End.Abort && _transaction is { } transaction)
         {
             _transaction = null;
-            await open.AbortAsync(Abandoned);
+            await transaction.AbortAsync(Abandoned);
         }
 
         if (end != SourceTransactions.End.None)
@@ -219,14 +244,14 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     /// Ends the transaction before a pause or a stop. If the plug-in defines the boundaries, records that it has not committed are
     /// aborted and delivered again.
     /// </summary>
-    private Task EndOpenAsync() => _wishes is null ? CommitAsync() : EndAsync(_wishes.Take());
+    private Task EndOpenAsync() => _wishes is null ? CommitAsync() : ApplyBoundaryAsync(_wishes.Take());
 
     private async Task CommitAsync()
     {
-        var began = Setup.Parts.Time.GetTimestamp();
+        var startedAt = Setup.Parts.Time.GetTimestamp();
         if (_offsets.Count == 0)
         {
-            _ended = began;
+            _ended = startedAt;
             return;
         }
 
@@ -236,10 +261,10 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
             var offsets = _offsets.Values.Select(
                 record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
-            var stored = await Offsets.RecordsOfAsync(Setup.Connector, offsets, Abandoned);
-            foreach (var (key, value) in stored.Records)
+            var offsetRecords = await Offsets.RecordsOfAsync(Setup.Connector, offsets, Abandoned);
+            foreach (var (key, value) in offsetRecords.Records)
             {
-                await Producer.PostAsync(stored.Topic, Encoding.UTF8.GetBytes(key), value, cancellation: Abandoned);
+                await Producer.PostAsync(offsetRecords.Topic, Encoding.UTF8.GetBytes(key), value, cancellation: Abandoned);
             }
 
             await _transaction.CommitAsync(Abandoned);
@@ -255,7 +280,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
         // After the commit, so that a slow one leaves the next transaction its whole interval.
         _ended = Setup.Parts.Time.GetTimestamp();
-        ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
+        ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         _transaction = null;
         _offsets.Clear();
         _arrived.AddRange(_open);
@@ -268,7 +293,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     {
         if (_last is not { } last || !ReferenceEquals(last.Partition, partition))
         {
-            _last = last = (partition, SourceMap.TextOf(partition));
+            last = (partition, SourceMap.TextOf(partition));
+            _last = last;
         }
 
         return last.Text;

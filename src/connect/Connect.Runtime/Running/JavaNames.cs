@@ -8,18 +8,25 @@ internal static class JavaNames
     public const string SinkTask = "org.apache.kafka.connect.sink.SinkTask";
 
     /// <param name="given">The name used in the configuration, possibly without its package.</param>
-    public static string Of(Plugin plugin, string given) =>
-        plugin.Names.FirstOrDefault(
-                name => name.Contains('.', StringComparison.Ordinal) && (name == given || name.EndsWith($".{given}", StringComparison.Ordinal)))
-            ?? plugin.ClassName;
+    public static string Of(Plugin plugin, string given)
+    {
+        var fullNames = plugin.Names.Where(name => name.Contains('.', StringComparison.Ordinal));
+        var match = fullNames.FirstOrDefault(name => name == given || name.EndsWith($".{given}", StringComparison.Ordinal));
+        return match ?? plugin.ClassName;
+    }
 
     /// <summary>The name of a connector's tasks by Java's convention: <c>FileStreamSinkConnector</c> has <c>FileStreamSinkTask</c>.</summary>
     /// <inheritdoc cref="Of(Plugin, string)"/>
     public static string TaskOf(Plugin connector, string given)
     {
-        const string Ending = "Connector";
+        const string Suffix = "Connector";
         var name = Of(connector, given);
-        return $"{(name.EndsWith(Ending, StringComparison.Ordinal) ? name[..^Ending.Length] : name)}Task";
+        if (name.EndsWith(Suffix, StringComparison.Ordinal))
+        {
+            name = name[..^Suffix.Length];
+        }
+
+        return $"{name}Task";
     }
 
     public static string Of(Exception error) => error switch

@@ -16,6 +16,8 @@ internal sealed class OverridePolicy
     private static readonly HashSet<string> OfPrincipal = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
 
     private readonly string _name;
+
+    /// <summary>Null allows every setting.</summary>
     private readonly HashSet<string>? _allowed;
 
     private OverridePolicy(string name, HashSet<string>? allowed)
@@ -27,22 +29,33 @@ internal sealed class OverridePolicy
     /// <exception cref="ConfigException">There is no such policy.</exception>
     public static OverridePolicy Of(IReadOnlyDictionary<string, string?> worker)
     {
-        var given = worker.GetValueOrDefault(Setting) ?? All;
-        var name = given[(given.LastIndexOf('.') + 1)..].Replace(ClassEnd, "", StringComparison.Ordinal);
+        var className = worker.GetValueOrDefault(Setting) ?? All;
+        var name = className[(className.LastIndexOf('.') + 1)..].Replace(ClassEnd, "", StringComparison.Ordinal);
         return name switch
         {
             All => new OverridePolicy(name, null),
             "None" => new OverridePolicy(name, []),
             "Principal" => new OverridePolicy(name, OfPrincipal),
             "Allowlist" => new OverridePolicy(name, [.. worker.ListOf(ListSetting)]),
-            _ => throw new ConfigException(Setting, given, "it must be one of All, None, Principal, Allowlist"),
+            _ => throw new ConfigException(Setting, className, "it must be one of All, None, Principal, Allowlist"),
         };
     }
 
-    public IEnumerable<ConfigProblem> FindProblems(IReadOnlyDictionary<string, string?> connector) =>
-        from prefix in _allowed is null ? [] : Prefixes
-        from name in connector.Under(prefix).Keys
-        where !_allowed!.Contains(name)
-        select new ConfigProblem(prefix + name,
-            $"A connector may not set '{name}' on this worker, whose connector.client.config.override.policy is '{_name}'.");
+    public IEnumerable<ConfigProblem> FindProblems(IReadOnlyDictionary<string, string?> connector)
+    {
+        if (_allowed is null)
+        {
+            yield break;
+        }
+
+        foreach (var prefix in Prefixes)
+        {
+            foreach (var name in connector.Under(prefix).Keys.Except(_allowed))
+            {
+                yield return new ConfigProblem(
+                    prefix + name,
+                    $"A connector may not set '{name}' on this worker, whose connector.client.config.override.policy is '{_name}'.");
+            }
+        }
+    }
 }

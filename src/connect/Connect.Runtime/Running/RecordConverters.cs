@@ -14,25 +14,26 @@ internal sealed class RecordConverters : IDisposable
     public RecordConverters(
         PluginCatalog plugins, ISchemaRegistry? schemas, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
-        (KeyClass, Key) = Create(ConnectorSettings.KeyConverter, isKey: true);
-        (ValueClass, Value) = Create(ConnectorSettings.ValueConverter, isKey: false);
-        (HeaderClass, var settings) = Find(ConnectorSettings.HeaderConverter, Simple, connector, worker);
+        (KeyClass, Key) = CreateConverter(ConnectorSettings.KeyConverter, isKey: true);
+        (ValueClass, Value) = CreateConverter(ConnectorSettings.ValueConverter, isKey: false);
+        var (headerClass, settings) = Find(ConnectorSettings.HeaderConverter, Simple, connector, worker);
+        HeaderClass = headerClass;
         Header = plugins.CreateFor<HeaderConverter>(
             ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter, HeaderClass,
             settings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
         Prefixed.Start($"{ConnectorSettings.HeaderConverter}.", Header.Config, settings, Header.Start);
 
-        (string Class, Converter Converter) Create(string name, bool isKey)
+        (string Class, Converter Converter) CreateConverter(string name, bool isKey)
         {
-            var (type, own) = Find(name, Json, connector, worker);
-            var converter = plugins.CreateFor<Converter>(name, PluginKind.Converter, type, own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
-            if (converter is IUsesSchemaRegistry asking)
+            var (className, converterSettings) = Find(name, Json, connector, worker);
+            var converter = plugins.CreateFor<Converter>(name, PluginKind.Converter, className, converterSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+            if (converter is IUsesSchemaRegistry registryUser)
             {
-                asking.WorkersRegistry = schemas;
+                registryUser.WorkersRegistry = schemas;
             }
 
-            Prefixed.Start($"{name}.", converter.Config, own, config => converter.Start(config, isKey));
-            return (JavaNames.Of(plugins.Find(PluginKind.Converter, type)!, type), converter);
+            Prefixed.Start($"{name}.", converter.Config, converterSettings, config => converter.Start(config, isKey));
+            return (JavaNames.Of(plugins.Find(PluginKind.Converter, className)!, className), converter);
         }
     }
 
@@ -52,14 +53,14 @@ internal sealed class RecordConverters : IDisposable
     public static (string Class, IReadOnlyDictionary<string, string?> Settings) Find(
         string name, string otherwise, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
-        var own = connector.Under($"{name}.");
-        if (connector.GetValueOrDefault(name) is { } given)
+        var connectorSettings = connector.Under($"{name}.");
+        if (connector.GetValueOrDefault(name) is { } className)
         {
-            return (given, own);
+            return (className, connectorSettings);
         }
 
         var settings = worker.Under($"{name}.");
-        foreach (var (setting, value) in own)
+        foreach (var (setting, value) in connectorSettings)
         {
             settings[setting] = value;
         }

@@ -59,67 +59,40 @@ internal static class RunnerSettings
     /// <returns>For each problem, the setting at fault and the reason.</returns>
     public static IEnumerable<ConfigProblem> FindProblems(PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
     {
-        List<(string Name, Action Check)> checks =
+        var isSink = kind == PluginKind.Sink;
+        var kindChecks = isSink ? CreateSinkChecks(settings, parts) : CreateSourceChecks(settings, parts);
+        List<SettingCheck> checks =
         [
-            .. new[] { ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter }
-                .Select(name => (name, (Action)(() => CheckConverter(name)))),
-            .. new[] { ConnectorSettings.Transforms, ConnectorSettings.Predicates }
-                .Select(name => (name, (Action)(() => CheckAliases(name, settings.ListOf(name))))),
+            CreateConverterCheck(ConnectorSettings.KeyConverter, settings, parts),
+            CreateConverterCheck(ConnectorSettings.ValueConverter, settings, parts),
+            CreateConverterCheck(ConnectorSettings.HeaderConverter, settings, parts),
+            new(ConnectorSettings.Transforms, () => CheckAliases(ConnectorSettings.Transforms, settings)),
+            new(ConnectorSettings.Predicates, () => CheckAliases(ConnectorSettings.Predicates, settings)),
+            .. kindChecks,
+            new(ConnectorSettings.Class, () => ClientSettings.ProducerOf(settings, parts.WorkerSettings)),
+            CreateClientCheck(ClientSettings.ProducerPrefix, settings, parts),
         ];
-        if (kind == PluginKind.Sink)
+        foreach (var check in checks)
         {
-            // As Kafka's worker does, report the problem on the setting that is set, and on both if both or neither are.
-            var hasNames = settings.ListOf(Topics).Length > 0;
-            var hasPattern = !string.IsNullOrEmpty(settings.GetValueOrDefault(TopicPattern));
-            string[] faulty = hasNames == hasPattern ? [Topics, TopicPattern] : [hasNames ? Topics : TopicPattern];
-            checks.AddRange(faulty.Select(name => (name, (Action)(() => ReadTopics(settings)))));
-            if (settings.GetValueOrDefault(DeadLetters.TopicName)?.Trim() is { Length: > 0 } dead)
+            if (ProblemOf(check.Run) is not { } problem)
             {
-                checks.Add((DeadLetters.TopicName, () => CheckTopics(DeadLetters.TopicName, dead)));
+                continue;
             }
 
-            checks.Add((Topics, () => CheckTopics(Topics, settings.ListOf(Topics))));
-            checks.Add((ConnectorSettings.Class, () => ClientSettings.ConsumerOf(settings, parts.WorkerSettings)));
-            checks.Add((ConnectorSettings.Class, () => CheckClient(ClientSettings.ConsumerPrefix)));
-        }
-        else
-        {
-            // Skip topic names with ${…}: some connectors replace that with parts of the record.
-            checks.AddRange(
-                WrittenTopics.Where(
-                    name => settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
-                .Select(name => (name, (Action)(() => CheckTopics(name, settings[name]!.Trim())))));
-            checks.Add(($"{TopicCreation.Prefix}groups", () => _ = new TopicCreation(parts.Client.Admin, settings, parts.WorkerSettings)));
-        }
-
-        checks.Add((ConnectorSettings.Class, () => ClientSettings.ProducerOf(settings, parts.WorkerSettings)));
-        checks.Add((ConnectorSettings.Class, () => CheckClient(ClientSettings.ProducerPrefix)));
-        foreach (var (name, check) in checks)
-        {
-            if (ProblemOf(check) is { } problem)
+            var setting = check.Setting;
+            if (setting == ConnectorSettings.Class)
             {
-                yield return new ConfigProblem(name == ConnectorSettings.Class ? OverrideIn(problem) ?? name : name, problem);
+                // The checks of clients read all overrides at once, and name the wrong one in their message.
+                setting = FindOverrideInMessage(problem, settings) ?? setting;
             }
+
+            yield return new ConfigProblem(setting, problem);
         }
 
         foreach (var problem in OverridePolicy.Of(parts.WorkerSettings).FindProblems(settings))
         {
             yield return problem;
         }
-
-        // The checks of clients read all overrides at once, and name the wrong one in their message.
-        string? OverrideIn(string message) => settings.Keys
-            .Where(name => name.Contains(".override.", StringComparison.Ordinal) && message.Contains(name, StringComparison.Ordinal))
-            .MaxBy(name => name.Length);
-
-        void CheckClient(string prefix) => ClientSettings.ClientOf(prefix, settings, parts.WorkerSettings, parts.Client.Options);
-
-        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right one.
-        void CheckConverter(string name) => new RecordConverters(
-            parts.Plugins, parts.Schemas,
-            settings.Where(setting => setting.Key == name || setting.Key.StartsWith($"{name}.", StringComparison.Ordinal))
-                .ToDictionary(pair => pair.Key, pair => pair.Value),
-            parts.WorkerSettings).Dispose();
     }
 
     /// <returns>Names, or a pattern.</returns>
@@ -138,25 +111,102 @@ internal static class RunnerSettings
             throw new ConfigException($"A sink needs something to read. Set {Topics} or {TopicPattern}.");
         }
 
-        var dead = settings.GetValueOrDefault(DeadLetters.TopicName);
+        var deadLetterTopic = settings.GetValueOrDefault(DeadLetters.TopicName);
         if (ProblemOf(pattern) is { } problem)
         {
             throw new ConfigException(TopicPattern, pattern, problem);
         }
 
         var regex = pattern.Length > 0 ? new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout) : null;
-        return string.IsNullOrEmpty(dead) || !(names.Contains(dead) || regex?.IsMatch(dead) == true)
-            ? (names, regex)
-            : throw new ConfigException(
-                (regex is null
-                    ? $"The dead letter topic '{dead}' is in {Topics}=[{string.Join(", ", names)}],"
-                    : $"The dead letter topic '{dead}' matches {TopicPattern}={pattern},")
-                + $" so the connector would read its own dead letters for ever. Change {DeadLetters.TopicName}.");
+        if (string.IsNullOrEmpty(deadLetterTopic))
+        {
+            return (names, regex);
+        }
+
+        const string LoopAdvice = $"so the connector would read its own dead letters for ever. Change {DeadLetters.TopicName}.";
+        if (names.Contains(deadLetterTopic))
+        {
+            throw new ConfigException($"The dead letter topic '{deadLetterTopic}' is in {Topics}=[{string.Join(", ", names)}], {LoopAdvice}");
+        }
+
+        if (regex is not null && regex.IsMatch(deadLetterTopic))
+        {
+            throw new ConfigException($"The dead letter topic '{deadLetterTopic}' matches {TopicPattern}={pattern}, {LoopAdvice}");
+        }
+
+        return (names, regex);
     }
 
-    /// <exception cref="ConfigException">A transform or predicate is named twice.</exception>
-    private static void CheckAliases(string setting, string[] aliases)
+    private static IEnumerable<SettingCheck> CreateSinkChecks(
+        IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
     {
+        // As Kafka's worker does, report the problem on the setting that is set, and on both if both or neither are.
+        var hasNames = settings.ListOf(Topics).Length > 0;
+        var hasPattern = !string.IsNullOrEmpty(settings.GetValueOrDefault(TopicPattern));
+        var hasNeither = !hasNames && !hasPattern;
+        if (hasNames || hasNeither)
+        {
+            yield return new(Topics, () => ReadTopics(settings));
+        }
+
+        if (hasPattern || hasNeither)
+        {
+            yield return new(TopicPattern, () => ReadTopics(settings));
+        }
+
+        if (settings.GetValueOrDefault(DeadLetters.TopicName)?.Trim() is { Length: > 0 } deadLetterTopic)
+        {
+            yield return new(DeadLetters.TopicName, () => CheckTopics(DeadLetters.TopicName, deadLetterTopic));
+        }
+
+        yield return new(Topics, () => CheckTopics(Topics, settings.ListOf(Topics)));
+        yield return new(ConnectorSettings.Class, () => ClientSettings.ConsumerOf(settings, parts.WorkerSettings));
+        yield return CreateClientCheck(ClientSettings.ConsumerPrefix, settings, parts);
+    }
+
+    private static IEnumerable<SettingCheck> CreateSourceChecks(
+        IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+    {
+        foreach (var name in WrittenTopics)
+        {
+            // Skip topic names with ${…}: some connectors replace that with parts of the record.
+            if (settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
+            {
+                yield return new(name, () => CheckTopics(name, topic.Trim()));
+            }
+        }
+
+        yield return new(
+            $"{TopicCreation.Prefix}groups",
+            () => _ = new TopicCreation(parts.Client.Admin, settings, parts.WorkerSettings));
+    }
+
+    private static SettingCheck CreateClientCheck(
+        string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts) =>
+        new(ConnectorSettings.Class, () => ClientSettings.ClientOf(prefix, settings, parts.WorkerSettings, parts.Client.Options));
+
+    private static SettingCheck CreateConverterCheck(
+        string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+    {
+        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right one.
+        var converterSettings = settings
+            .Where(setting => setting.Key == name || setting.Key.StartsWith($"{name}.", StringComparison.Ordinal))
+            .ToDictionary();
+        return new SettingCheck(
+            name,
+            () => new RecordConverters(parts.Plugins, parts.Schemas, converterSettings, parts.WorkerSettings).Dispose());
+    }
+
+    private static string? FindOverrideInMessage(string message, IReadOnlyDictionary<string, string?> settings) =>
+        settings.Keys
+            .Where(name => name.Contains(".override.", StringComparison.Ordinal))
+            .Where(name => message.Contains(name, StringComparison.Ordinal))
+            .MaxBy(name => name.Length);
+
+    /// <exception cref="ConfigException">A transform or predicate is named twice.</exception>
+    private static void CheckAliases(string setting, IReadOnlyDictionary<string, string?> settings)
+    {
+        var aliases = settings.ListOf(setting);
         if (aliases.Distinct().Count() < aliases.Length)
         {
             throw new ConfigException(setting, $"[{string.Join(", ", aliases)}]", "List each alias only once.");
@@ -202,4 +252,8 @@ internal static class RunnerSettings
             return e.Message;
         }
     }
+
+    /// <param name="Setting">The setting on which a failure is reported.</param>
+    /// <param name="Run">Throws a <see cref="ConfigException"/> if the check fails.</param>
+    private sealed record SettingCheck(string Setting, Action Run);
 }

@@ -102,16 +102,21 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
                 lock (_lock)
                 {
                     _offsets[partition] = sent.Record;
-                    (sent.Record.IsOffsetAlone ? _alone : _arrived).Add(sent.Record);
                     if (sent.Record.IsOffsetAlone)
                     {
+                        _alone.Add(sent.Record);
                         _wanted.TrySetResult();
+                    }
+                    else
+                    {
+                        _arrived.Add(sent.Record);
                     }
                 }
             }
 
             held?.Shrink(RecordMemory.Of(sent.Bytes));
-            if (Interlocked.Add(ref _bytes, -sent.Bytes) <= MaxBytes && _progress.CurrentCount == 0)
+            var remainingBytes = Interlocked.Add(ref _bytes, -sent.Bytes);
+            if (remainingBytes <= MaxBytes && _progress.CurrentCount == 0)
             {
                 _progress.Release();
             }
@@ -124,7 +129,11 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
         lock (_lock)
         {
             var arrived = _arrived;
-            _arrived = arrived.Count > 0 ? [] : arrived;
+            if (arrived.Count > 0)
+            {
+                _arrived = [];
+            }
+
             return arrived;
         }
     }
@@ -139,7 +148,11 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
             var taken = (_offsets, _alone);
             _offsets = [];
             _alone = [];
-            _wanted = _wanted.Task.IsCompleted ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : _wanted;
+            if (_wanted.Task.IsCompleted)
+            {
+                _wanted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+
             return taken;
         }
     }
@@ -171,7 +184,8 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     {
         if (_last is not { } last || !ReferenceEquals(last.Partition, partition))
         {
-            _last = last = (partition, SourceMap.TextOf(partition));
+            last = (partition, SourceMap.TextOf(partition));
+            _last = last;
         }
 
         return last.Text;

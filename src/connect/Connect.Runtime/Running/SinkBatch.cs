@@ -26,10 +26,11 @@ internal sealed class SinkBatch
     public Dictionary<SinkPartition, long> NextAfter(Func<SinkRecord, bool> isDone, SinkHistories histories)
     {
         var next = new Dictionary<SinkPartition, long>(_next);
-        foreach (var (topic, number, offset) in Records.Where(record => !isDone(record)).Select(record => histories.InLog(record.Origin)))
+        foreach (var record in Records.Where(record => !isDone(record)))
         {
-            var partition = new SinkPartition(topic, number);
-            next[partition] = Math.Min(next[partition], offset);
+            var origin = histories.InLog(record.Origin);
+            var partition = new SinkPartition(origin.Topic, origin.Partition);
+            next[partition] = Math.Min(next[partition], origin.Offset);
         }
 
         return next;
@@ -38,9 +39,12 @@ internal sealed class SinkBatch
     /// <summary>Drops the records of partitions that were revoked, or that are now read from another offset.</summary>
     public void Remove(IReadOnlyCollection<SinkPartition> partitions)
     {
-        foreach (var partition in partitions.Where(_next.Remove))
+        foreach (var partition in partitions)
         {
-            Records.RemoveAll(record => record.Origin.Topic == partition.Topic && record.Origin.Partition == partition.Partition);
+            if (_next.Remove(partition))
+            {
+                Records.RemoveAll(record => record.Origin.Topic == partition.Topic && record.Origin.Partition == partition.Partition);
+            }
         }
     }
 

@@ -11,11 +11,11 @@ internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
 {
     private bool _isHeld;
 
-    public void Hold(bool isHeld)
+    public void Hold(bool isPaused)
     {
-        if (isHeld != _isHeld)
+        if (isPaused != _isHeld)
         {
-            _isHeld = isHeld;
+            _isHeld = isPaused;
             Adopt(consumer.Assignment);
         }
     }
@@ -47,11 +47,11 @@ internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
         }
     }
 
-    private static bool IfAssigned(Action move)
+    private static bool IfAssigned(Action action)
     {
         try
         {
-            move();
+            action();
             return true;
         }
         catch (InvalidOperationException)

@@ -22,9 +22,10 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
             // The consumer can meet a gap twice: from the group's offset, and again after the sink's seek.
             if (_countedEnds.GetValueOrDefault(gap.Partition) != gap.NextOffset)
             {
-                // A sink that stores its offsets seeks behind its last record. The group's offset is also past what a transform has filtered.
-                var first = Math.Max(gap.Offset, await FindCommittedAsync(consumer, gap.Partition, cancellation));
-                drops.AddSkipped(gap.Partition, first, gap.NextOffset);
+                // A sink that stores its offsets seeks to just after its last record. The group's offset may be further,
+                // past records that a transform has filtered, and those were not lost.
+                var committedOffset = await FindCommittedAsync(consumer, gap.Partition, cancellation);
+                drops.AddSkipped(gap.Partition, Math.Max(gap.Offset, committedOffset), gap.NextOffset);
                 _countedEnds[gap.Partition] = gap.NextOffset;
             }
 
@@ -37,7 +38,8 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
     {
         try
         {
-            return (await consumer.CommittedAsync([partition], cancellation)).TryGetValue(partition, out var committed) ? committed.Offset : 0;
+            var offsets = await consumer.CommittedAsync([partition], cancellation);
+            return offsets.TryGetValue(partition, out var committed) ? committed.Offset : 0;
         }
         catch (ClientException e) when (e.IsRetriable)
         {

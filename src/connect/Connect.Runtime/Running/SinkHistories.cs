@@ -19,24 +19,30 @@ internal sealed class SinkHistories(AdminClient admin)
 
     public PartitionHistory this[SinkPartition partition] => _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
 
-    public static PartitionHistory HistoryOf(TopicForks forks, int partition) => forks.All.IsEmpty
-        ? PartitionHistory.Unforked
-        : new PartitionHistory(forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
+    public static PartitionHistory HistoryOf(TopicForks forks, int partition)
+    {
+        if (forks.All.IsEmpty)
+        {
+            return PartitionHistory.Unforked;
+        }
+
+        return new PartitionHistory(forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
+    }
 
     /// <summary>Reads the histories of new partitions, which the plug-in's first seeks need. The partitions need no leader for that.</summary>
     /// <exception cref="ClientException">No broker has responded.</exception>
     public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
-        var found = await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
-        if (found.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
+        var response = await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
+        if (response.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
-            found.ThrowIfFailed();
+            response.ThrowIfFailed();
         }
 
         foreach (var partition in partitions)
         {
             // A broker of an earlier version reports no forks.
-            if (found.Values.GetValueOrDefault(partition.Topic) is { All.IsEmpty: false } forks)
+            if (response.Values.GetValueOrDefault(partition.Topic) is { All.IsEmpty: false } forks)
             {
                 _histories[partition] = HistoryOf(forks, partition.Partition);
             }
@@ -51,35 +57,40 @@ internal sealed class SinkHistories(AdminClient admin)
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation)
     {
         var rewinds = new Dictionary<SinkPartition, long>();
-        var changed = records.Where(record => !_epochs.TryGetValue(PartitionOf(record), out var epoch) || epoch != record.LeaderEpoch)
-            .Select(record => record.TopicPartition).ToHashSet();
-        if (changed.Count == 0)
+        var changedPartitions = records.Where(HasNewEpoch).Select(record => record.TopicPartition).ToHashSet();
+        if (changedPartitions.Count == 0)
         {
             return rewinds;
         }
 
-        var found = await admin.DescribeForksAtLeadersAsync(changed, cancellation);
-        foreach (var read in records.Where(record => changed.Contains(record.TopicPartition)).GroupBy(PartitionOf))
+        var response = await admin.DescribeForksAtLeadersAsync(changedPartitions, cancellation);
+        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition)).GroupBy(PartitionOf))
         {
-            var partition = read.Key;
-            var first = read.First();
-            if (!found.Values.TryGetValue(first.TopicPartition, out var forks))
+            var partition = partitionRecords.Key;
+            var first = partitionRecords.First();
+            if (!response.Values.TryGetValue(first.TopicPartition, out var forks))
             {
-                rewinds[partition] = found.Errors[first.TopicPartition] is { IsRetriable: false } error ? throw error : first.Offset;
+                if (response.Errors[first.TopicPartition] is { IsRetriable: false } error)
+                {
+                    throw error;
+                }
+
+                rewinds[partition] = first.Offset;
                 continue;
             }
 
             // A broker of an earlier version reports no forks. Without the known ones, the sink would skip records.
             var history = forks.All.IsEmpty ? this[partition] : HistoryOf(forks, partition.Partition);
 
-            // A task that ran during the switch may have waited beyond the start of the fork, at an offset of the lost cluster.
-            if (history.Forks.Except(this[partition].Forks).Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
+            // A task that ran during the cutover may have waited beyond the start of the fork, at an offset of the lost cluster.
+            var newForks = history.Forks.Except(this[partition].Forks);
+            if (newForks.Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
             {
                 rewinds[partition] = start;
             }
 
             _histories[partition] = history;
-            _epochs[partition] = read.Last().LeaderEpoch;
+            _epochs[partition] = partitionRecords.Last().LeaderEpoch;
         }
 
         return rewinds;
@@ -109,6 +120,9 @@ internal sealed class SinkHistories(AdminClient admin)
 
         return this[partition].ToLogOffset(offset);
     }
+
+    private bool HasNewEpoch(ConsumedRecord<byte[], byte[]> record) =>
+        !_epochs.TryGetValue(PartitionOf(record), out var epoch) || epoch != record.LeaderEpoch;
 
     private static SinkPartition PartitionOf(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
 }

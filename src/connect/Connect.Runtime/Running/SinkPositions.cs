@@ -52,14 +52,15 @@ internal sealed class SinkPositions
         }
     }
 
-    /// <summary>Takes back what lies beyond an offset from which the partition is read again.</summary>
+    /// <summary>Lowers a partition's positions to at most the offset from which it is read again.</summary>
     public void Truncate(SinkPartition partition, long offset)
     {
         if (_positions.TryGetValue(partition, out var position))
         {
-            _positions[partition] = new Position(
-                position.Committed > offset ? offset : position.Committed, position.Next > offset ? offset : position.Next);
+            _positions[partition] = new Position(CapAtOffset(position.Committed), CapAtOffset(position.Next));
         }
+
+        long? CapAtOffset(long? value) => value is null ? null : Math.Min(value.Value, offset);
     }
 
     /// <summary>For each partition with records that were put, the offset after the last one.</summary>
@@ -78,14 +79,14 @@ internal sealed class SinkPositions
     /// <returns>The offsets from which to read again.</returns>
     public Dictionary<SinkPartition, long> Rewind()
     {
-        var back = _positions.Where(position => position.Value is { Committed: not null, Next: not null })
+        var committedOffsets = _positions.Where(position => position.Value is { Committed: not null, Next: not null })
             .ToDictionary(position => position.Key, position => position.Value.Committed!.Value);
-        foreach (var (partition, offset) in back)
+        foreach (var (partition, offset) in committedOffsets)
         {
             _positions[partition] = new Position(offset, null);
         }
 
-        return back;
+        return committedOffsets;
     }
 
     /// <param name="Committed">The committed offset, or the first offset read; null before the first record.</param>

@@ -25,12 +25,16 @@ internal sealed class SinkRecords(
             }
 
             var attempt = await errors.TryAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(
-                record, (consumedRecord, place) => ConvertAsync(consumedRecord, place, cancellation), cancellation);
+                record, (consumedRecord, processing) => ConvertAsync(consumedRecord, processing, cancellation), cancellation);
             if (attempt.Failure is { } failure)
             {
                 var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
                 errors.Log(failure, () => Describe(origin, record.Timestamp), origin);
-                await (deadLetters?.AddAsync(record, failure, cancellation) ?? ValueTask.CompletedTask);
+                if (deadLetters is not null)
+                {
+                    await deadLetters.AddAsync(record, failure, cancellation);
+                }
+
                 hasSkipped = true;
             }
             else if (attempt.Result is { } result)
@@ -59,18 +63,18 @@ internal sealed class SinkRecords(
     }
 
     /// <returns>Null for a record that a transform has left out.</returns>
-    private async ValueTask<SinkRecord?> ConvertAsync(ConsumedRecord<byte[], byte[]> record, ProcessingContext place, CancellationToken cancellation)
+    private async ValueTask<SinkRecord?> ConvertAsync(ConsumedRecord<byte[], byte[]> record, ProcessingContext processing, CancellationToken cancellation)
     {
-        place.Set(ErrorStage.KeyConverter, converters.KeyClass);
+        processing.Set(ErrorStage.KeyConverter, converters.KeyClass);
         var key = await converters.Key.ReadAsync(record.Topic, record.Headers, record.Key, cancellation);
-        place.Set(ErrorStage.ValueConverter, converters.ValueClass);
+        processing.Set(ErrorStage.ValueConverter, converters.ValueClass);
         var value = await converters.Value.ReadAsync(record.Topic, record.Headers, record.Value, cancellation);
-        place.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
+        processing.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
         List<Header> headers = [];
         foreach (var (name, bytes) in record.Headers)
         {
-            var read = converters.Header.Read(record.Topic, name, bytes);
-            headers.Add(new Header(name, read.Schema, read.Value));
+            var header = converters.Header.Read(record.Topic, name, bytes);
+            headers.Add(new Header(name, header.Schema, header.Value));
         }
 
         var history = histories[new SinkPartition(record.Topic, record.Partition)];
@@ -80,6 +84,6 @@ internal sealed class SinkRecords(
             Headers = headers,
             History = history,
         };
-        return (SinkRecord?)transforms.Apply(converted, place);
+        return (SinkRecord?)transforms.Apply(converted, processing);
     }
 }

@@ -49,18 +49,18 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _config = connector.Config.Parse(Settings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
-        var reading = ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings);
-        var writing = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
-        var reader = ClientOf(ClientSettings.ConsumerPrefix);
-        var writer = ClientOf(ClientSettings.ProducerPrefix);
+        var consumerOptions = ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings);
+        var producerOptions = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
+        var consumerClient = ClientOf(ClientSettings.ConsumerPrefix);
+        var producerClient = ClientOf(ClientSettings.ProducerPrefix);
         var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
-        _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writer, writing);
-        _histories = new SinkHistories(reader.Admin);
+        _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), producerClient, producerOptions);
+        _histories = new SinkHistories(consumerClient.Admin);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         _gaps = new SinkGaps(Drops, _positions);
-        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading with { OnSkipped = _gaps.Add });
+        _consumer = consumerClient.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenAsync,
@@ -147,15 +147,16 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             await _mutex.WaitAsync(stopping);
             try
             {
-                if (_lost is { } lost)
+                if (_lost is { } writeFailure)
                 {
-                    throw new ConnectException($"The task could not write what it had kept: {lost.Message}", lost);
+                    throw new ConnectException($"The task could not write what it had kept: {writeFailure.Message}", writeFailure);
                 }
 
                 using (WatchBatch(records.Count))
                 {
                     await _gaps.CountAsync(_consumer, stopping);
-                    await _records.AddAsync(_batch, await CheckHistoriesAsync(records, stopping), _positions, stopping);
+                    var deliverableRecords = await CheckHistoriesAsync(records, stopping);
+                    await _records.AddAsync(_batch, deliverableRecords, _positions, stopping);
                 }
 
                 if (!Gate.IsClosed && !stopping.IsCancellationRequested)
@@ -203,8 +204,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
         try
         {
-            waiting.CancelAfter(_mustCommit
-                || !_seeks.IsEmpty ? TimeSpan.Zero : _retries.IsFailing ? _retries.RestOfPause(CallInterval) : CallInterval);
+            waiting.CancelAfter(GetReadTimeout());
             var records = await _consumer.NextBatchAsync(waiting.Token);
             SetFailure(FailureTracker.Reads, null);
             Drops.AddRead(records.Count);
@@ -238,18 +238,33 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
+    private TimeSpan GetReadTimeout()
+    {
+        if (_mustCommit || !_seeks.IsEmpty)
+        {
+            return TimeSpan.Zero;
+        }
+
+        return _retries.IsFailing ? _retries.RestOfPause(CallInterval) : CallInterval;
+    }
+
     /// <returns>The records that may be delivered. The others are read again.</returns>
     private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> CheckHistoriesAsync(
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken stopping)
     {
         var rewinds = await _histories.UpdateAsync(records, stopping);
+        if (rewinds.Count == 0)
+        {
+            return records;
+        }
+
         foreach (var (partition, offset) in rewinds)
         {
             _moves.Seek(Of(partition), offset);
             _positions.Truncate(partition, offset);
         }
 
-        return rewinds.Count == 0 ? records : [.. records.Where(record => !rewinds.ContainsKey(Of(record.TopicPartition)))];
+        return [.. records.Where(record => !rewinds.ContainsKey(Of(record.TopicPartition)))];
     }
 
     private async Task OpenHistoriesAsync(List<SinkPartition> partitions)
@@ -282,7 +297,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var time = Setup.Parts.Time;
         if (_positions.Partitions.Count == 0)
         {
-            // Another task has the partitions now, and their failure.
+            // Another task has the partitions now, so this one no longer reports their failures.
             _retries.Succeeded();
             SetFailure(FailureTracker.Commits, null);
             return;
@@ -295,11 +310,11 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
         try
         {
-            var began = time.GetTimestamp();
+            var startedAt = time.GetTimestamp();
             await WatchAsync(CallAsync(() => _task.PutAsync([.. _batch.Records], Abandoned)));
             if (_batch.Records.Count > 0)
             {
-                ConnectMetrics.RecordPut(Setup, _batch.Records.Count, time.GetElapsedTime(began));
+                ConnectMetrics.RecordPut(Setup, _batch.Records.Count, time.GetElapsedTime(startedAt));
             }
 
             foreach (var (partition, next) in _batch.Next)
@@ -315,7 +330,11 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             // Retry later with the consumer paused: this task stays in its group, and the other tasks continue.
             if (!_retries.TryAgain(e))
             {
-                _lost = _keepsRecords ? e : _lost;
+                if (_keepsRecords)
+                {
+                    _lost = e;
+                }
+
                 throw;
             }
 
@@ -356,12 +375,12 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     /// <summary>Carries out the seeks that the plug-in has requested.</summary>
     private void Move()
     {
-        var held = _consumer.Assignment;
+        var assignment = _consumer.Assignment;
         foreach (var (partition, _) in _seeks)
         {
-            if (_seeks.TryRemove(partition, out var sought) && held.Contains(Of(partition)))
+            if (_seeks.TryRemove(partition, out var requestedOffset) && assignment.Contains(Of(partition)))
             {
-                var offset = _histories.TargetOfSeek(partition, sought);
+                var offset = _histories.TargetOfSeek(partition, requestedOffset);
                 SeekTo(partition, offset);
                 _positions.Put(partition, offset);
             }
@@ -377,18 +396,18 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private async Task CommitAsync(IReadOnlyCollection<SinkPartition> partitions)
     {
         _mustCommit = false;
-        var next = _positions.Next(partitions);
-        if (next.Count == 0 || _lost is not null)
+        var nextOffsets = _positions.Next(partitions);
+        if (nextOffsets.Count == 0 || _lost is not null)
         {
             return;
         }
 
-        IReadOnlyDictionary<SinkPartition, long> wanted;
+        IReadOnlyDictionary<SinkPartition, long> flushedOffsets;
         try
         {
-            var flushing = CallAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(next), Abandoned));
+            var flushing = CallAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(nextOffsets), Abandoned));
             await WatchAsync(flushing);
-            wanted = _histories.ToLogOffsets(await flushing);
+            flushedOffsets = _histories.ToLogOffsets(await flushing);
             if (_deadLetters is not null)
             {
                 using var watch = WatchWrite();
@@ -416,18 +435,21 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             throw;
         }
 
-        var offsets = wanted.Where(pair => next.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
+        var offsets = flushedOffsets.Where(pair => nextOffsets.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
             .ToDictionary(pair => Of(pair.Key), pair => new CommittedOffset(pair.Value));
-        if (offsets.Count == 0)
+        if (offsets.Count > 0)
         {
-            return;
+            await CommitGroupOffsetsAsync(offsets);
         }
+    }
 
+    private async Task CommitGroupOffsetsAsync(Dictionary<TopicPartition, CommittedOffset> offsets)
+    {
         try
         {
-            var began = Setup.Parts.Time.GetTimestamp();
+            var startedAt = Setup.Parts.Time.GetTimestamp();
             await _consumer.CommitAsync(offsets, Abandoned);
-            ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
+            ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
             foreach (var (partition, offset) in offsets)
             {
                 _positions.Committed(Of(partition), offset.Offset);

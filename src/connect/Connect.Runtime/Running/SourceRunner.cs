@@ -28,7 +28,9 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
-        Producer = ClientOf(ClientSettings.ProducerPrefix).CreateProducer(options(ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings)));
+        var client = ClientOf(ClientSettings.ProducerPrefix);
+        var configuredOptions = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
+        Producer = client.CreateProducer(options(configuredOptions));
         Plugin = connector.CreateTask();
     }
 
@@ -81,22 +83,24 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken ending)
     {
         _usedTopic = null;
-        if (_retries.RestOfPause(max: CheckInterval) is { Ticks: > 0 } rest)
+        var remainingPause = _retries.RestOfPause(max: CheckInterval);
+        if (remainingPause > TimeSpan.Zero)
         {
-            await Task.Delay(rest, Setup.Parts.Time, ending);
+            await Task.Delay(remainingPause, Setup.Parts.Time, ending);
             return [];
         }
 
         try
         {
-            var began = Setup.Parts.Time.GetTimestamp();
+            var startedAt = Setup.Parts.Time.GetTimestamp();
             var records = await CallAsync(() => Plugin.PollAsync(ending)) ?? [];
             _retries.Succeeded();
-            if (records.Count(record => !record.IsOffsetAlone) is > 0 and var count)
+            var count = records.Count(record => !record.IsOffsetAlone);
+            if (count > 0)
             {
                 Drops.AddRead(count);
                 Setup.Parts.Rates?.AddRead(Setup, count);
-                ConnectMetrics.RecordPoll(Setup, count, Setup.Parts.Time.GetElapsedTime(began));
+                ConnectMetrics.RecordPoll(Setup, count, Setup.Parts.Time.GetElapsedTime(startedAt));
             }
 
             return records;
@@ -136,7 +140,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         await _topics.EnsureAsync(outgoing.Topic, cancellation);
         if (outgoing.Topic != _usedTopic)
         {
-            Setup.Parts.UseTopic(Setup.Connector, _usedTopic = outgoing.Topic);
+            _usedTopic = outgoing.Topic;
+            Setup.Parts.UseTopic(Setup.Connector, outgoing.Topic);
         }
 
         return outgoing;
@@ -158,23 +163,23 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         $"topic='{record.Topic}', sourcePartition={SourceMap.TextOf(record.SourcePartition)}, sourceOffset={SourceMap.TextOf(record.SourceOffset)}";
 
     /// <returns>Null for a record that a transform has left out.</returns>
-    private async ValueTask<OutgoingRecord?> ConvertAsync(SourceRecord source, ProcessingContext place)
+    private async ValueTask<OutgoingRecord?> ConvertAsync(SourceRecord source, ProcessingContext processing)
     {
-        if (_transforms.Apply(source, place) is not { } record)
+        if (_transforms.Apply(source, processing) is not { } record)
         {
             return null;
         }
 
         var headers = new List<KeyValuePair<string, byte[]?>>(record.Headers.Count);
-        place.Set(ErrorStage.HeaderConverter, _converters.HeaderClass);
+        processing.Set(ErrorStage.HeaderConverter, _converters.HeaderClass);
         foreach (var header in record.Headers)
         {
             headers.Add(KeyValuePair.Create(header.Name, _converters.Header.Write(record.Topic, header)));
         }
 
-        place.Set(ErrorStage.KeyConverter, _converters.KeyClass);
+        processing.Set(ErrorStage.KeyConverter, _converters.KeyClass);
         var key = await _converters.Key.WriteAsync(record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), Abandoned);
-        place.Set(ErrorStage.ValueConverter, _converters.ValueClass);
+        processing.Set(ErrorStage.ValueConverter, _converters.ValueClass);
         var value = await _converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), Abandoned);
         return new OutgoingRecord(record.Topic, record.Partition, key, value, headers, record.Timestamp);
     }

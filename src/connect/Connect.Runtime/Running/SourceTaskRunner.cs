@@ -14,7 +14,10 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public SourceTaskRunner(TaskSetup setup, SourceConnector connector)
-        : base(setup, connector, options => options) => _sent = new SentRecords(MayPassOver, Memory) { WatchDelivery = WatchWrite };
+        : base(setup, connector, options => options)
+    {
+        _sent = new SentRecords(MayPassOver, Memory) { WatchDelivery = WatchWrite };
+    }
 
     public override async ValueTask DisposeAsync()
     {
@@ -27,7 +30,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, _failing.Token);
         await StartPluginAsync(ending.Token);
         started();
-        var following = FollowAsync();
+        var deliveryTracking = FollowAsync();
         var storing = StoreRegularlyAsync(ending.Token);
         try
         {
@@ -43,7 +46,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             await ending.CancelAsync();
             await storing;
             _sent.Complete();
-            await EndAsync("wait for all of its records", () => following.WaitAsync(Abandoned));
+            await EndAsync("wait for all of its records", () => deliveryTracking.WaitAsync(Abandoned));
             await EndAsync("tell its plug-in what has arrived", ReportArrivedAsync);
             await EndAsync("store its offsets", () => StoreAsync(Abandoned));
         }
@@ -80,7 +83,8 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         await _sent.WaitForCapacityAsync(cancellation);
         if (outgoing is null)
         {
-            _sent.Add(record, default, 0);
+            // Nothing is sent, but the record's offset must still advance in order.
+            _sent.Add(record, delivery: default, bytes: 0);
             return;
         }
 
@@ -163,7 +167,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     private async Task StoreAsync(CancellationToken cancellation)
     {
-        var (offsets, alone) = _sent.TakeOffsets();
+        var (offsets, offsetOnlyRecords) = _sent.TakeOffsets();
         if (offsets.Count == 0)
         {
             return;
@@ -171,21 +175,17 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
         try
         {
-            var began = Setup.Parts.Time.GetTimestamp();
-            await Offsets.WriteAsync(
-                Setup.Connector,
-                [
-                    .. offsets.Values.Select(
-                        record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset))
-                ],
-                cancellation);
-            _sent.Arrive(alone);
-            ReportCommit(Setup.Parts.Time.GetElapsedTime(began));
+            var startedAt = Setup.Parts.Time.GetTimestamp();
+            var offsetsByPartition = offsets.Values.Select(
+                record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset));
+            await Offsets.WriteAsync(Setup.Connector, [.. offsetsByPartition], cancellation);
+            _sent.Arrive(offsetOnlyRecords);
+            ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         }
         catch
         {
             ConnectMetrics.RecordCommitFailed(Setup);
-            _sent.PutBack(offsets, alone);
+            _sent.PutBack(offsets, offsetOnlyRecords);
             throw;
         }
     }

@@ -51,7 +51,10 @@ internal sealed class SourceTransactions : ISourceTransactions
         lock (_lock)
         {
             // An abort is final: a later commit does not undo it.
-            _ofBatch = _ofBatch == End.Abort ? End.Abort : end;
+            if (_ofBatch != End.Abort)
+            {
+                _ofBatch = end;
+            }
         }
     }
 
@@ -60,7 +63,10 @@ internal sealed class SourceTransactions : ISourceTransactions
         ArgumentNullException.ThrowIfNull(last);
         lock (_lock)
         {
-            _ofRecords[last] = _ofRecords.GetValueOrDefault(last) == End.Abort ? End.Abort : end;
+            if (_ofRecords.GetValueOrDefault(last) != End.Abort)
+            {
+                _ofRecords[last] = end;
+            }
         }
     }
 }

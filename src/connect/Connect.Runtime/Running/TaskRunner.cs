@@ -107,7 +107,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
             await EndAsync("close its connections", () => client.DisposeAsync().AsTask());
         }
 
-        // First, because the plug-in may throw, and the worker's token would keep this runner alive.
+        // Unregister first: the plug-in may throw, and the worker's token would then keep this runner alive.
         await _clientClosing.DisposeAsync();
         await Connector.DisposeAsync();
         _abandoning.Dispose();
@@ -126,15 +126,16 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     /// <inheritdoc cref="ClientSettings.ClientOf" path="/param[@name='prefix']|/exception"/>
     protected MilenaClient ClientOf(string prefix)
     {
-        var shared = Setup.Parts.Client;
-        var options = ClientSettings.ClientOf(prefix, Settings, Setup.Parts.WorkerSettings, shared.Options);
-        if (options == shared.Options)
+        var workerClient = Setup.Parts.Client;
+        var options = ClientSettings.ClientOf(prefix, Settings, Setup.Parts.WorkerSettings, workerClient.Options);
+        if (options == workerClient.Options)
         {
-            return shared;
+            return workerClient;
         }
 
-        _clients.Add(shared.With(options));
-        return _clients[^1];
+        var taskClient = workerClient.With(options);
+        _clients.Add(taskClient);
+        return taskClient;
     }
 
     /// <summary>Call it when the task's offsets are stored.</summary>
@@ -156,8 +157,15 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     /// <summary>Watches the work on a batch of records.</summary>
     /// <returns>Null for an empty batch, because an idle task is not held up.</returns>
-    protected IDisposable? WatchBatch(int records) =>
-        records == 0 ? null : WatchForStall(FailureTracker.Hangs, "The task has worked on one batch of records for a minute or more.");
+    protected IDisposable? WatchBatch(int records)
+    {
+        if (records == 0)
+        {
+            return null;
+        }
+
+        return WatchForStall(FailureTracker.Hangs, "The task has worked on one batch of records for a minute or more.");
+    }
 
     /// <summary>Starts the plug-in's time limit for stopping.</summary>
     protected void BeginToEnd() => _abandoning.CancelAfter(_grace);

@@ -9,8 +9,16 @@ internal static class TaskRunners
     public static IJob Create(TaskSetup setup)
     {
         var plugin = ConnectorSettings.PluginOf(setup.Connector, setup.ConnectorSettings, setup.Parts.Plugins);
-        return plugin.Kind != PluginKind.Source ? new SinkTaskRunner(setup, plugin.Create<SinkConnector>())
-            : ExactlyOnce.IsEnabled(setup.Parts.WorkerSettings) ? new ExactlyOnceRunner(setup, plugin.Create<SourceConnector>())
-            : new SourceTaskRunner(setup, plugin.Create<SourceConnector>());
+        if (plugin.Kind != PluginKind.Source)
+        {
+            return new SinkTaskRunner(setup, plugin.Create<SinkConnector>());
+        }
+
+        if (ExactlyOnce.IsEnabled(setup.Parts.WorkerSettings))
+        {
+            return new ExactlyOnceRunner(setup, plugin.Create<SourceConnector>());
+        }
+
+        return new SourceTaskRunner(setup, plugin.Create<SourceConnector>());
     }
 }

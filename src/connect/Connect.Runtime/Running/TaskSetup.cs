@@ -4,8 +4,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>What a task is made of.</summary>
-/// <param name="Index">Among the connector's tasks, from 0 on.</param>
+/// <summary>The identity, settings and dependencies from which a task is created.</summary>
+/// <param name="Index">The zero-based position among the connector's tasks.</param>
 /// <param name="ConnectorSettings">As the user gave them, with references to secrets resolved.</param>
 /// <param name="Settings">The settings that the connector gave to this task. They override the connector's own.</param>
 internal sealed record TaskSetup(

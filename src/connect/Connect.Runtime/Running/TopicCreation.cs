@@ -20,6 +20,7 @@ internal sealed class TopicCreation
     private const string Replicas = "replication.factor";
     private const string Include = "include";
     private const string Exclude = "exclude";
+    private const int BrokerDefault = -1;
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
@@ -31,24 +32,26 @@ internal sealed class TopicCreation
     public TopicCreation(AdminClient admin, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
     {
         _admin = admin;
-        var own = settings.Under(Prefix);
-        if (own.Count == 0 || (worker.GetValueOrDefault("topic.creation.enable") ?? "true").Equals("false", StringComparison.OrdinalIgnoreCase))
+        var creationSettings = settings.Under(Prefix);
+        var isDisabled = "false".Equals(worker.GetValueOrDefault("topic.creation.enable"), StringComparison.OrdinalIgnoreCase);
+        if (creationSettings.Count == 0 || isDisabled)
         {
             return;
         }
 
         // As in Kafka, the default group must have both settings, and the other groups inherit them.
-        var partitions = Number(own, DefaultGroup, Partitions);
-        var replicas = Number(own, DefaultGroup, Replicas);
+        var partitions = Number(creationSettings, DefaultGroup, Partitions);
+        var replicas = Number(creationSettings, DefaultGroup, Replicas);
         if (partitions is null || replicas is null)
         {
-            throw new ConfigException(
-                $"The required setting \"{Prefix}{DefaultGroup}.{(partitions is null ? Partitions : Replicas)}\" is missing.");
+            var missingKey = partitions is null ? Partitions : Replicas;
+            throw new ConfigException($"The required setting \"{Prefix}{DefaultGroup}.{missingKey}\" is missing.");
         }
 
-        foreach (var name in own.ListOf(Groups).Where(name => name != DefaultGroup).Append(DefaultGroup))
+        // The first matching group wins, so the default group, which includes every topic, comes last.
+        foreach (var name in creationSettings.ListOf(Groups).Where(name => name != DefaultGroup).Append(DefaultGroup))
         {
-            var group = own.Under($"{name}.");
+            var group = creationSettings.Under($"{name}.");
             var configs = group.Where(pair => pair.Key is not (Partitions or Replicas or Include or Exclude) && pair.Value is not null)
                 .ToDictionary(pair => pair.Key, pair => pair.Value!);
             var include = name == DefaultGroup ? [new Regex("")] : Patterns(group, name, Include);
@@ -57,10 +60,10 @@ internal sealed class TopicCreation
                 throw new ConfigException($"The required setting \"{Prefix}{name}.{Include}\" is missing.");
             }
 
-            _groups.Add(
-                new Group(
-                    include, Patterns(group, name, Exclude), Number(own, name, Partitions) ?? partitions.Value,
-                    Number(own, name, Replicas) ?? replicas.Value, configs));
+            var exclude = Patterns(group, name, Exclude);
+            var groupPartitions = Number(creationSettings, name, Partitions) ?? partitions.Value;
+            var groupReplicas = Number(creationSettings, name, Replicas) ?? replicas.Value;
+            _groups.Add(new Group(include, exclude, groupPartitions, groupReplicas, configs));
         }
     }
 
@@ -72,13 +75,31 @@ internal sealed class TopicCreation
 
     /// <summary>Completes when the topic exists, or at once if its creation is left to the brokers.</summary>
     /// <exception cref="ClientException">It cannot be created.</exception>
-    public ValueTask EnsureAsync(string topic, CancellationToken cancellation) =>
-        _groups.Count == 0 || _known.Contains(topic) ? ValueTask.CompletedTask : new ValueTask(CreateAsync(topic, cancellation));
+    public ValueTask EnsureAsync(string topic, CancellationToken cancellation)
+    {
+        if (_groups.Count == 0 || _known.Contains(topic))
+        {
+            return ValueTask.CompletedTask;
+        }
 
-    private static int? Number(Dictionary<string, string?> settings, string group, string name) =>
-        settings.GetValueOrDefault($"{group}.{name}") is not { } text ? null
-            : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is > 0 or -1 ? number
-            : throw new ConfigException($"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
+        return new ValueTask(CreateAsync(topic, cancellation));
+    }
+
+    private static int? Number(Dictionary<string, string?> settings, string group, string name)
+    {
+        if (settings.GetValueOrDefault($"{group}.{name}") is not { } text)
+        {
+            return null;
+        }
+
+        if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && number is > 0 or BrokerDefault)
+        {
+            return number;
+        }
+
+        throw new ConfigException($"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
+    }
 
     private static List<Regex> Patterns(Dictionary<string, string?> group, string name, string setting)
     {
@@ -100,12 +121,12 @@ internal sealed class TopicCreation
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
-            var group = _groups.First(group => group.Include.Exists(regex => regex.IsMatch(topic))
-                && !group.Exclude.Exists(regex => regex.IsMatch(topic)));
+            var group = _groups.First(group => group.Matches(topic));
+            int? partitions = group.Partitions == BrokerDefault ? null : group.Partitions;
+            int? replicas = group.Replicas == BrokerDefault ? null : group.Replicas;
             try
             {
-                await _admin.CreateTopicAsync(
-                    topic, group.Partitions < 0 ? null : group.Partitions, group.Replicas < 0 ? null : group.Replicas, group.Configs, cancellation);
+                await _admin.CreateTopicAsync(topic, partitions, replicas, group.Configs, cancellation);
             }
             catch (ClientException other) when (other.Code == ErrorCode.TopicAlreadyExists)
             {
@@ -116,5 +137,9 @@ internal sealed class TopicCreation
         _known.Add(topic);
     }
 
-    private sealed record Group(List<Regex> Include, List<Regex> Exclude, int Partitions, int Replicas, Dictionary<string, string> Configs);
+    private sealed record Group(List<Regex> Include, List<Regex> Exclude, int Partitions, int Replicas, Dictionary<string, string> Configs)
+    {
+        public bool Matches(string topic) =>
+            Include.Exists(regex => regex.IsMatch(topic)) && !Exclude.Exists(regex => regex.IsMatch(topic));
+    }
 }

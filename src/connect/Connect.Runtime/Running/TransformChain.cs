@@ -17,15 +17,19 @@ internal sealed class TransformChain : IDisposable
         foreach (var name in settings.ListOf(ConnectorSettings.Transforms))
         {
             var prefix = $"{ConnectorSettings.Transforms}.{name}.";
-            var own = settings.Under(prefix);
+            var stepSettings = settings.Under(prefix);
             var transform = CreateTransform(plugins, settings, name);
-            var given = own[Type]!;
-            var predicate = PredicateOf(settings, name) is { } asked ? CreatePredicate(plugins, settings, asked) : null;
-            var isNegated = own.GetValueOrDefault(Negate) is { } text
-                && (bool.TryParse(text, out var flag)
-                    ? flag
-                    : throw new ConfigException(prefix + Negate, text, "Write true or false"));
-            _steps.Add(new Step(transform, JavaNames.Of(plugins.Find(PluginKind.Transformation, given)!, given), predicate, isNegated));
+            var className = stepSettings[Type]!;
+            var predicateAlias = PredicateOf(settings, name);
+            var predicate = predicateAlias is null ? null : CreatePredicate(plugins, settings, predicateAlias);
+            var negateText = stepSettings.GetValueOrDefault(Negate) ?? "false";
+            if (!bool.TryParse(negateText, out var isNegated))
+            {
+                throw new ConfigException(prefix + Negate, negateText, "Write true or false");
+            }
+
+            var plugin = plugins.Find(PluginKind.Transformation, className)!;
+            _steps.Add(new Step(transform, JavaNames.Of(plugin, className), predicate, isNegated));
         }
     }
 
@@ -37,7 +41,8 @@ internal sealed class TransformChain : IDisposable
         foreach (var step in _steps)
         {
             place.Set(ErrorStage.Transformation, step.ClassName);
-            if (step.Predicate is { } predicate && predicate.Test(current) == step.IsNegated)
+            var applies = step.Predicate is null || step.Predicate.Test(current) != step.IsNegated;
+            if (!applies)
             {
                 continue;
             }
@@ -59,9 +64,9 @@ internal sealed class TransformChain : IDisposable
     public static Transform CreateTransform(PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
     {
         var prefix = $"{ConnectorSettings.Transforms}.{name}.";
-        var own = settings.Under(prefix);
-        var transform = Create<Transform>(plugins, PluginKind.Transformation, own, prefix);
-        Prefixed.Start(prefix, transform.Config, own, transform.Start);
+        var stepSettings = settings.Under(prefix);
+        var transform = Create<Transform>(plugins, PluginKind.Transformation, stepSettings, prefix);
+        Prefixed.Start(prefix, transform.Config, stepSettings, transform.Start);
         return transform;
     }
 
@@ -69,9 +74,9 @@ internal sealed class TransformChain : IDisposable
     public static Predicate CreatePredicate(PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
     {
         var prefix = $"{ConnectorSettings.Predicates}.{name}.";
-        var own = settings.Under(prefix);
-        var predicate = Create<Predicate>(plugins, PluginKind.Predicate, own, prefix);
-        Prefixed.Start(prefix, predicate.Config, own, predicate.Start);
+        var stepSettings = settings.Under(prefix);
+        var predicate = Create<Predicate>(plugins, PluginKind.Predicate, stepSettings, prefix);
+        Prefixed.Start(prefix, predicate.Config, stepSettings, predicate.Start);
         return predicate;
     }
 
@@ -80,24 +85,25 @@ internal sealed class TransformChain : IDisposable
     public static string? PredicateOf(IReadOnlyDictionary<string, string?> settings, string transform)
     {
         var setting = $"{ConnectorSettings.Transforms}.{transform}.{PredicateName}";
-        var asked = settings.GetValueOrDefault(setting);
-        var known = settings.ListOf(ConnectorSettings.Predicates);
-        if (asked is not null && !known.Contains(asked))
+        var alias = settings.GetValueOrDefault(setting);
+        var declaredAliases = settings.ListOf(ConnectorSettings.Predicates);
+        if (alias is not null && !declaredAliases.Contains(alias))
         {
             throw new ConfigException(
-                setting, asked, $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", known)}");
+                setting, alias, $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", declaredAliases)}");
         }
 
-        return asked;
+        return alias;
     }
 
-    private static T Create<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> own, string prefix)
-        where T : class =>
-        plugins.CreateFor<T>(
-            prefix + Type, kind, own.GetValueOrDefault(Type) ?? throw Missing(prefix + Type),
-            own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
-
-    private static ConfigException Missing(string name) => new($"The required setting \"{name}\" is missing.");
+    private static T Create<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> stepSettings, string prefix)
+        where T : class
+    {
+        var className = stepSettings.GetValueOrDefault(Type)
+            ?? throw new ConfigException($"The required setting \"{prefix}{Type}\" is missing.");
+        var version = stepSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin);
+        return plugins.CreateFor<T>(prefix + Type, kind, className, version);
+    }
 
     private sealed record Step(Transform Transform, string ClassName, Predicate? Predicate, bool IsNegated);
 }

@@ -18,18 +18,24 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
     public Redactor CreateRedactor()
     {
         var references = settings.Values.SelectMany(value => Reference().Matches(value ?? "")).Select(match => match.Value).Distinct();
-        var provided = parts.Resolve(references.ToDictionary(text => text, string? (text) => text)).Where(pair => pair.Key != pair.Value);
-        var given = settings.Concat(parts.WorkerSettings).Where(setting => IsSecret(setting.Key, setting.Value)).ToList();
+        var providerSecrets = parts.Resolve(references.ToDictionary(text => text, string? (text) => text)).Where(pair => pair.Key != pair.Value);
+        var secretSettings = settings.Concat(parts.WorkerSettings).Where(setting => IsSecret(setting.Key, setting.Value)).ToList();
         var redactor = new Redactor();
-        foreach (var (_, secret) in given.Concat(provided))
+        foreach (var (_, secret) in secretSettings.Concat(providerSecrets))
         {
             redactor.Add(secret);
         }
 
-        // A server quotes the value of one header, and not the list that a setting has.
-        foreach (var (_, headers) in given.Where(setting => _declared.Contains(setting.Key) && setting.Key.Split('.').Contains("headers")))
+        // A setting may list several headers, while a server quotes the value of one. So each value is a secret too.
+        var headerSettings = secretSettings.Where(
+            setting => _declared.Contains(setting.Key) && setting.Key.Split('.').Contains("headers"));
+        foreach (var (_, headers) in headerSettings)
         {
-            Array.ForEach(headers!.Split(['|', ',', '\n']), header => redactor.Add(header.Trim().Split([':', ' '])[^1]));
+            foreach (var header in headers!.Split(['|', ',', '\n']))
+            {
+                var lastWord = header.Trim().Split([':', ' '])[^1];
+                redactor.Add(lastWord);
+            }
         }
 
         return redactor;
@@ -43,7 +49,8 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
             return [];
         }
 
-        var version = settings.GetValueOrDefault(prefix.Length == 0 ? ConnectorSettings.PluginVersion : prefix + ConnectorSettings.VersionOfPlugin);
+        var versionSetting = prefix.Length == 0 ? ConnectorSettings.PluginVersion : prefix + ConnectorSettings.VersionOfPlugin;
+        var version = settings.GetValueOrDefault(versionSetting);
         try
         {
             var plugin = setting.Split('.')[0] switch
@@ -54,9 +61,13 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
                 "header" => plugins.Find(PluginKind.HeaderConverter, name, version),
                 _ => plugins.Find(PluginKind.Converter, name, version),
             };
-            return plugin is null
-                ? []
-                : [.. Validation.ConfigOf(plugin).Where(key => key.Type == ConfigType.Password).Select(key => prefix + key.Name)];
+            if (plugin is null)
+            {
+                return [];
+            }
+
+            var passwordKeys = Validation.ConfigOf(plugin).Where(key => key.Type == ConfigType.Password);
+            return [.. passwordKeys.Select(key => prefix + key.Name)];
         }
         catch (ConfigException)
         {

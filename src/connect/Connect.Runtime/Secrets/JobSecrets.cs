@@ -4,8 +4,8 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The redactor of each job's current run. Plug-ins and their servers quote settings in what becomes a status or a log line.</summary>
-/// <remarks>One for all jobs would garble a connector's messages wherever they contain another connector's password, and so reveal it.</remarks>
+/// <summary>The redactor of each job's current run. Plug-ins and their servers may quote settings in statuses and log lines.</summary>
+/// <remarks>A shared redactor would mask another connector's password wherever a message happens to contain it, and so reveal it.</remarks>
 internal sealed class JobSecrets
 {
     private static readonly Redactor WithoutSecrets = new();

@@ -18,14 +18,14 @@ internal sealed class RedactingLogger(ILogger lines, Func<string, string> hide) 
         }
 
         var text = exception is null ? formatter(state, null) : $"{formatter(state, exception)}: {exception}";
-        var shown = hide(text);
-        if (shown == text)
+        var redactedText = hide(text);
+        if (redactedText == text)
         {
             lines.Log(logLevel, eventId, state, exception, formatter);
         }
         else
         {
-            lines.Log(logLevel, eventId, shown, null, (line, _) => line);
+            lines.Log(logLevel, eventId, redactedText, null, (line, _) => line);
         }
     }
 }

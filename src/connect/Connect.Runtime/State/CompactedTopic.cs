@@ -15,16 +15,16 @@ internal sealed partial class CompactedTopic : IStateLog
     public CompactedTopic(
         MilenaClient client, string topic, int partitions, Action<ConsumedRecord<string, byte[]>> apply, Action? changed, ILogger logger)
     {
-        var following = new FollowOptions<string>(topic, Apply)
+        var followOptions = new FollowOptions<string>(topic, ApplyOrSkip)
         {
             Moved = _ => changed?.Invoke(),
             Failed = (error, _) => NotRead(logger, topic, error.Message),
             Truncated = () => Truncated(logger, topic),
             MaxBackoff = TimeSpan.FromSeconds(1),
         };
-        _topic = new SharedTopic(client, following, partitions);
+        _topic = new SharedTopic(client, followOptions, partitions);
 
-        void Apply(ConsumedRecord<string, byte[]> record)
+        void ApplyOrSkip(ConsumedRecord<string, byte[]> record)
         {
             try
             {

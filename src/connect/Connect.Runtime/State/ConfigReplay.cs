@@ -7,9 +7,17 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Builds the configurations from their topic. It uses the record format of Kafka's worker, so an existing topic can be reused.</summary>
 /// <remarks>
-/// Keys: <c>connector-NAME</c>, <c>task-NAME-INDEX</c>, <c>commit-NAME</c>, <c>target-state-NAME</c>, <c>restart-connector-NAME</c>,
-/// <c>logger-cluster-NAME</c>, <c>tasks-fencing-NAME</c>. Task settings take effect only with the commit record that gives their number, so that no
-/// task runs with half of a change.
+/// <code>
+/// Key                      Value
+/// connector-NAME           the connector's settings
+/// task-NAME-INDEX          a task's settings
+/// commit-NAME              the number of tasks
+/// target-state-NAME        started, paused or stopped
+/// restart-connector-NAME   a restart request
+/// logger-cluster-NAME      a logger's level for all workers
+/// tasks-fencing-NAME       the task set whose predecessors are fenced
+/// </code>
+/// Task settings take effect only with the commit record, so that no task runs with half of a change.
 /// </remarks>
 internal sealed class ConfigReplay
 {
@@ -45,31 +53,44 @@ internal sealed class ConfigReplay
     /// <summary>False while the topic's old records are read.</summary>
     public bool IsLive { get; set; }
 
-    public static KeyValuePair<string, byte[]?> Connector(string name, IReadOnlyDictionary<string, string?>? settings) =>
-        KeyValuePair.Create(ConnectorPrefix + name, settings is null ? null : StateJson.Write(json => WriteProperties(json, settings)));
+    public static KeyValuePair<string, byte[]?> Connector(string name, IReadOnlyDictionary<string, string?>? settings)
+    {
+        if (settings is null)
+        {
+            return CreateTombstone(ConnectorPrefix + name);
+        }
+
+        return CreateRecord(ConnectorPrefix + name, json => WriteProperties(json, settings));
+    }
 
     /// <param name="target">Null deletes the target state.</param>
-    public static KeyValuePair<string, byte[]?> Target(string name, TargetState? target) =>
-        KeyValuePair.Create(TargetPrefix + name, target is null ? null : StateJson.Write(json =>
+    public static KeyValuePair<string, byte[]?> Target(string name, TargetState? target)
+    {
+        if (target is null)
+        {
+            return CreateTombstone(TargetPrefix + name);
+        }
+
+        return CreateRecord(TargetPrefix + name, json =>
         {
             // Workers before Kafka 3.5 know no stopped connectors, and pause them.
             json.WriteString("state", target == TargetState.Started ? "STARTED" : "PAUSED");
             json.WriteString("state.v2", target.Value.ToString().ToUpperInvariant());
-        }));
+        });
+    }
 
     /// <summary>
     /// The records that give a connector new tasks. Surplus task records stay in the topic, as in Kafka; the commit record excludes them.
     /// </summary>
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Tasks(string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
-    [
-        .. tasks.Select(
-            (settings, index) =>
-                KeyValuePair.Create($"{TaskPrefix}{name}-{index}", (byte[]?)StateJson.Write(json => WriteProperties(json, settings)))),
-        KeyValuePair.Create(CommitPrefix + name, (byte[]?)StateJson.Write(json => json.WriteNumber("tasks", tasks.Count))),
-    ];
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Tasks(string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks)
+    {
+        var taskRecords = tasks.Select(
+            (settings, index) => CreateRecord($"{TaskPrefix}{name}-{index}", json => WriteProperties(json, settings)));
+        return [.. taskRecords, CreateRecord(CommitPrefix + name, json => json.WriteNumber("tasks", tasks.Count))];
+    }
 
     public static KeyValuePair<string, byte[]?> Restart(RestartRequest request) =>
-        KeyValuePair.Create(RestartPrefix + request.Connector, (byte[]?)StateJson.Write(json =>
+        CreateRecord(RestartPrefix + request.Connector, json =>
         {
             json.WriteBoolean("include-tasks", request.IncludeTasks);
             json.WriteBoolean("only-failed", request.OnlyFailed);
@@ -77,20 +98,20 @@ internal sealed class ConfigReplay
             {
                 json.WriteNumber("task", task);
             }
-        }));
+        });
 
     public static KeyValuePair<string, byte[]?> Logger(string logger, LogLevel level) =>
-        KeyValuePair.Create(LoggerPrefix + logger, (byte[]?)StateJson.Write(json => json.WriteString("level", LogLevels.NameOf(level))));
+        CreateRecord(LoggerPrefix + logger, json => json.WriteString("level", LogLevels.NameOf(level)));
 
     /// <summary>The record that says that all tasks before a task set are fenced.</summary>
     /// <param name="tasks">The number of tasks in the set.</param>
     /// <param name="version">The <see cref="ConnectorConfig.TasksVersion"/> of the set. Kafka's workers do not write it.</param>
     public static KeyValuePair<string, byte[]?> Fenced(string name, int tasks, long version) =>
-        KeyValuePair.Create(FencingPrefix + name, (byte[]?)StateJson.Write(json =>
+        CreateRecord(FencingPrefix + name, json =>
         {
             json.WriteNumber(FencingTasks, tasks);
             json.WriteNumber(FencingVersion, version);
-        }));
+        });
 
     public void Apply(ConsumedRecord<string, byte[]> record)
     {
@@ -107,35 +128,28 @@ internal sealed class ConfigReplay
         }
         else if (key.StartsWith(FencingPrefix, StringComparison.Ordinal) && value is { } fencing)
         {
-            SetFencing(
-                key[FencingPrefix.Length..], fencing.GetProperty(FencingTasks).GetInt32(),
-                fencing.TryGetProperty(FencingVersion, out var version) ? version.GetInt64() : record.Offset);
+            var taskCount = fencing.GetProperty(FencingTasks).GetInt32();
+            var version = fencing.TryGetProperty(FencingVersion, out var member) ? member.GetInt64() : record.Offset;
+            SetFencing(key[FencingPrefix.Length..], taskCount, version);
         }
-        else if (key.StartsWith(TaskPrefix, StringComparison.Ordinal) && key.LastIndexOf('-') is var dash
-            && int.TryParse(key.AsSpan(dash + 1), out var index) && dash > TaskPrefix.Length)
+        else if (key.StartsWith(TaskPrefix, StringComparison.Ordinal))
         {
-            var tasks = Uncommitted(key[TaskPrefix.Length..dash]);
-            tasks[index] = value is { } settings ? ReadProperties(settings) : ImmutableSortedDictionary<string, string?>.Empty;
+            SetUncommittedTask(key[TaskPrefix.Length..], value);
         }
         else if (key.StartsWith(CommitPrefix, StringComparison.Ordinal) && value is { } commit)
         {
             Commit(key[CommitPrefix.Length..], commit.GetProperty("tasks").GetInt32(), record.Offset);
         }
-        else if (key.StartsWith(LoggerPrefix, StringComparison.Ordinal) && IsLive && value is { } logger
-            && LogLevels.Find(logger.GetProperty("level").GetString()) is { } level)
+        else if (IsLive && value is { } request)
         {
-            LogLevelRequested?.Invoke(key[LoggerPrefix.Length..], level);
-        }
-        else if (IsLive && key.StartsWith(RestartPrefix, StringComparison.Ordinal) && value is { } restart)
-        {
-            RestartRequested?.Invoke(
-                new RestartRequest(
-                    key[RestartPrefix.Length..], restart.GetProperty("include-tasks").GetBoolean(), restart.GetProperty("only-failed").GetBoolean())
-                {
-                    Task = restart.TryGetProperty("task", out var task) ? task.GetInt32() : null,
-                });
+            DispatchRequest(key, request);
         }
     }
+
+    private static KeyValuePair<string, byte[]?> CreateRecord(string key, Action<Utf8JsonWriter> writeMembers) =>
+        new(key, StateJson.Write(writeMembers));
+
+    private static KeyValuePair<string, byte[]?> CreateTombstone(string key) => new(key, null);
 
     private static void WriteProperties(Utf8JsonWriter json, IReadOnlyDictionary<string, string?> settings)
     {
@@ -152,11 +166,48 @@ internal sealed class ConfigReplay
         value.GetProperty("properties").EnumerateObject()
             .ToImmutableSortedDictionary(property => property.Name, property => property.Value.GetString(), StringComparer.Ordinal);
 
+    private void DispatchRequest(string key, JsonElement request)
+    {
+        if (key.StartsWith(LoggerPrefix, StringComparison.Ordinal))
+        {
+            if (LogLevels.Find(request.GetProperty("level").GetString()) is { } level)
+            {
+                LogLevelRequested?.Invoke(key[LoggerPrefix.Length..], level);
+            }
+        }
+        else if (key.StartsWith(RestartPrefix, StringComparison.Ordinal))
+        {
+            RestartRequested?.Invoke(ReadRestartRequest(key[RestartPrefix.Length..], request));
+        }
+    }
+
+    private static RestartRequest ReadRestartRequest(string connector, JsonElement request)
+    {
+        var includeTasks = request.GetProperty("include-tasks").GetBoolean();
+        var onlyFailed = request.GetProperty("only-failed").GetBoolean();
+        int? task = request.TryGetProperty("task", out var index) ? index.GetInt32() : null;
+        return new RestartRequest(connector, includeTasks, onlyFailed) { Task = task };
+    }
+
+    /// <param name="taskId"><c>NAME-INDEX</c>. A record with any other id is ignored.</param>
+    private void SetUncommittedTask(string taskId, JsonElement? value)
+    {
+        var dash = taskId.LastIndexOf('-');
+        if (dash <= 0 || !int.TryParse(taskId.AsSpan(dash + 1), out var index))
+        {
+            return;
+        }
+
+        var tasks = Uncommitted(taskId[..dash]);
+        tasks[index] = value is { } settings ? ReadProperties(settings) : ImmutableSortedDictionary<string, string?>.Empty;
+    }
+
     private SortedDictionary<int, ImmutableSortedDictionary<string, string?>> Uncommitted(string name)
     {
         if (!_uncommitted.TryGetValue(name, out var tasks))
         {
-            _uncommitted[name] = tasks = [];
+            tasks = [];
+            _uncommitted[name] = tasks;
         }
 
         return tasks;
@@ -174,7 +225,12 @@ internal sealed class ConfigReplay
 
         var old = _connectors.GetValueOrDefault(name);
         var connector = (old ?? Begin(name)) with { Settings = ReadProperties(settings), Version = offset };
-        _connectors = _connectors.SetItem(name, old is null ? connector with { AsCreated = connector } : connector);
+        if (old is null)
+        {
+            connector = connector with { AsCreated = connector };
+        }
+
+        _connectors = _connectors.SetItem(name, connector);
     }
 
     private ConnectorConfig Begin(string name)
@@ -196,11 +252,18 @@ internal sealed class ConfigReplay
             return;
         }
 
-        var text = (target.TryGetProperty("state.v2", out var newer) && newer.ValueKind == JsonValueKind.String ? newer : target.GetProperty("state"))
-            .GetString();
-        _targets[name] = Enum.TryParse<TargetState>(text, ignoreCase: true, out var state)
-            ? state
-            : throw new FormatException($"'{text}' is no state of a connector");
+        if (!target.TryGetProperty("state.v2", out var stateJson) || stateJson.ValueKind != JsonValueKind.String)
+        {
+            stateJson = target.GetProperty("state");
+        }
+
+        var text = stateJson.GetString();
+        if (!Enum.TryParse<TargetState>(text, ignoreCase: true, out var state))
+        {
+            throw new FormatException($"'{text}' is no state of a connector");
+        }
+
+        _targets[name] = state;
         if (_connectors.TryGetValue(name, out var connector))
         {
             _connectors = _connectors.SetItem(name, connector with { Target = _targets[name] });
@@ -225,7 +288,8 @@ internal sealed class ConfigReplay
         }
 
         // Compaction may have removed a task's settings in favour of a change that was never committed. The connector then divides its work again.
-        var isWhole = Enumerable.Range(0, count).All(tasks.ContainsKey);
-        _connectors = _connectors.SetItem(name, connector with { Tasks = isWhole ? [.. tasks.Values.Take(count)] : [], TasksVersion = offset });
+        var isComplete = Enumerable.Range(0, count).All(tasks.ContainsKey);
+        var committedTasks = isComplete ? tasks.Values.Take(count) : [];
+        _connectors = _connectors.SetItem(name, connector with { Tasks = [.. committedTasks], TasksVersion = offset });
     }
 }

@@ -89,34 +89,50 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     /// <summary>Writes configurations: see the methods of <see cref="ConfigReplay"/>.</summary>
     /// <returns>The offset of the last record; -1 where it is not known.</returns>
-    public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation) =>
-        await (await TopicsAsync()).Configs.WriteAsync(records, cancellation);
+    public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
+    {
+        var topics = await TopicsAsync();
+        return await topics.Configs.WriteAsync(records, cancellation);
+    }
 
     /// <summary>Writes statuses: see the methods of <see cref="StatusReplay"/>.</summary>
     public async Task WriteStatusesAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
         if (records.Count > 0)
         {
-            await (await TopicsAsync()).Statuses.WriteAsync(records, cancellation);
+            var topics = await TopicsAsync();
+            await topics.Statuses.WriteAsync(records, cancellation);
         }
     }
 
-    public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) =>
-        await (await TopicsAsync()).Offsets.ListAsync(connector, cancellation);
+    public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation)
+    {
+        var topics = await TopicsAsync();
+        return await topics.Offsets.ListAsync(connector, cancellation);
+    }
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
-        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
-        await (await TopicsAsync()).Offsets.FindAsync(connector, partition, cancellation);
+        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
+    {
+        var topics = await TopicsAsync();
+        return await topics.Offsets.FindAsync(connector, partition, cancellation);
+    }
 
     public async Task WriteAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
-        CancellationToken cancellation) =>
-        await (await TopicsAsync()).Offsets.WriteAsync(connector, offsets, cancellation);
+        CancellationToken cancellation)
+    {
+        var topics = await TopicsAsync();
+        await topics.Offsets.WriteAsync(connector, offsets, cancellation);
+    }
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
-        CancellationToken cancellation) =>
-        await (await TopicsAsync()).Offsets.RecordsOfAsync(connector, offsets, cancellation);
+        CancellationToken cancellation)
+    {
+        var topics = await TopicsAsync();
+        return await topics.Offsets.RecordsOfAsync(connector, offsets, cancellation);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -124,10 +140,18 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         if (_opening is { } opening)
         {
             await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await (opening.IsCompletedSuccessfully ? (await opening).DisposeAsync() : ValueTask.CompletedTask);
+            if (opening.IsCompletedSuccessfully)
+            {
+                var topics = await opening;
+                await topics.DisposeAsync();
+            }
         }
 
-        await (_file?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_file is not null)
+        {
+            await _file.DisposeAsync();
+        }
+
         _stopping.Dispose();
     }
 
@@ -137,7 +161,12 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     {
         lock (_gate)
         {
-            return _opening is null or { IsFaulted: true } ? _opening = Task.Run(OpenTopicsAsync) : _opening;
+            if (_opening is null or { IsFaulted: true })
+            {
+                _opening = Task.Run(OpenTopicsAsync);
+            }
+
+            return _opening;
         }
     }
 
@@ -180,7 +209,11 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         public async ValueTask DisposeAsync()
         {
             await Configs.DisposeAsync();
-            await ((Offsets as OffsetTopic)?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (Offsets is OffsetTopic offsetTopic)
+            {
+                await offsetTopic.DisposeAsync();
+            }
+
             await Statuses.DisposeAsync();
         }
     }

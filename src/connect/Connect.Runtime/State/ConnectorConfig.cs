@@ -37,6 +37,9 @@ internal sealed record ConnectorConfig(
 
     /// <summary>The connector as its first record created it, since the name was last free.</summary>
     public ConnectorConfig? AsCreated { get; init; }
+
+    /// <summary>The number of tasks that the REST API shows: none for a stopped connector.</summary>
+    internal int ListedTaskCount => Target == TargetState.Stopped ? 0 : Tasks.Length;
 }
 
 /// <summary>A user's request to restart a connector.</summary>

@@ -16,25 +16,36 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     {
         _workers = parts.Offsets;
         var topic = TopicOf(parts, settings);
-        _own = topic != parts.OffsetTopic
-            ? new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"))
-            : null;
+        if (topic != parts.OffsetTopic)
+        {
+            _own = new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"));
+        }
     }
 
     public static string TopicOf(WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings) =>
-        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } own ? own : parts.OffsetTopic;
+        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic ? topic : parts.OffsetTopic;
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
-        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
-        (_own is null ? null : await _own.FindAsync(connector, partition, cancellation))
-            ?? await _workers.FindAsync(connector, partition, cancellation);
+        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
+    {
+        if (_own is not null && await _own.FindAsync(connector, partition, cancellation) is { } offset)
+        {
+            return offset;
+        }
+
+        return await _workers.FindAsync(connector, partition, cancellation);
+    }
 
     public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation)
     {
-        var others = await _workers.ListAsync(connector, cancellation);
-        return _own is null
-            ? others
-            : [.. (await _own.ListAsync(connector, cancellation)).Concat(others).DistinctBy(offset => SourceMap.TextOf(offset.Partition))];
+        var workerOffsets = await _workers.ListAsync(connector, cancellation);
+        if (_own is null)
+        {
+            return workerOffsets;
+        }
+
+        var connectorOffsets = await _own.ListAsync(connector, cancellation);
+        return [.. connectorOffsets.Concat(workerOffsets).DistinctBy(offset => SourceMap.TextOf(offset.Partition))];
     }
 
     public async Task WriteAsync(

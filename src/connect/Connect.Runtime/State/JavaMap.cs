@@ -6,8 +6,19 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>A <c>HashMap&lt;byte[], byte[]&gt;</c> in Java's object serialization, in which Kafka's standalone worker keeps its offsets.</summary>
 /// <remarks>
-/// Big-endian: the description of the class, load factor f32, threshold i32, a block with buckets i32 and size i32, key and value of each entry,
-/// and an end mark. Every class description and object gets the next handle, by which later parts refer to it. No other class is read.
+/// All numbers are big-endian:
+/// <code>
+/// MapClass    the stream header and the description of HashMap
+/// f32         load factor
+/// i32         threshold
+/// SizeBlock   the header of a block with the next two numbers
+/// i32         number of buckets
+/// i32         number of entries
+/// arrays      the key and the value of each entry
+/// u8          End
+/// </code>
+/// An array is null, a reference to an earlier array, or a new array with its class, its length as i32 and its bytes.
+/// Every class description and object gets the next handle, by which later parts refer to it. No other class is read.
 /// </remarks>
 internal static class JavaMap
 {
@@ -24,11 +35,22 @@ internal static class JavaMap
 
     private static readonly byte[] MapClass =
     [
-        0xAC, 0xED, 0, 5, 0x73, 0x72, 0, 17, .. "java.util.HashMap"u8, 0x05, 0x07, 0xDA, 0xC1, 0xC3, 0x16, 0x60, 0xD1, 3, 0, 2,
-        (byte)'F', 0, 10, .. "loadFactor"u8, (byte)'I', 0, 9, .. "threshold"u8, End, Null,
+        0xAC, 0xED, 0, 5, // stream magic and version
+        0x73, 0x72, 0, 17, .. "java.util.HashMap"u8, // a new object of a new class
+        0x05, 0x07, 0xDA, 0xC1, 0xC3, 0x16, 0x60, 0xD1, // serialVersionUID
+        3, 0, 2, // serializable with writeObject; two fields
+        (byte)'F', 0, 10, .. "loadFactor"u8,
+        (byte)'I', 0, 9, .. "threshold"u8,
+        End, Null, // no annotations, no superclass
     ];
 
-    private static readonly byte[] ArrayClass = [0x72, 0, 2, .. "[B"u8, 0xAC, 0xF3, 0x17, 0xF8, 0x06, 0x08, 0x54, 0xE0, 2, 0, 0, End, Null];
+    private static readonly byte[] ArrayClass =
+    [
+        0x72, 0, 2, .. "[B"u8, // a new class, byte[]
+        0xAC, 0xF3, 0x17, 0xF8, 0x06, 0x08, 0x54, 0xE0, // serialVersionUID
+        2, 0, 0, // serializable; no fields
+        End, Null, // no annotations, no superclass
+    ];
 
     private static ReadOnlySpan<byte> SizeBlock => [0x77, 8];
 
@@ -36,14 +58,17 @@ internal static class JavaMap
     public static List<(byte[]? Key, byte[]? Value)> Read(ReadOnlySpan<byte> bytes)
     {
         Expect(ref bytes, MapClass);
-        Take(ref bytes, sizeof(float) + sizeof(int));
+        Take(ref bytes, sizeof(float) + sizeof(int)); // load factor and threshold
         Expect(ref bytes, SizeBlock);
-        TakeInt(ref bytes);
+        TakeInt(ref bytes); // number of buckets
+        var entryCount = TakeInt(ref bytes);
         var entries = new List<(byte[]?, byte[]?)>();
         var arrays = new List<byte[]>();
-        for (var left = TakeInt(ref bytes); left > 0; left--)
+        for (var i = 0; i < entryCount; i++)
         {
-            entries.Add((TakeArray(ref bytes, arrays), TakeArray(ref bytes, arrays)));
+            var key = TakeArray(ref bytes, arrays);
+            var value = TakeArray(ref bytes, arrays);
+            entries.Add((key, value));
         }
 
         Expect(ref bytes, [End]);
@@ -97,11 +122,19 @@ internal static class JavaMap
             case Null:
                 return null;
             case Reference:
-                return arrays.ElementAtOrDefault(TakeInt(ref bytes) - ArrayClassHandle - 1) ?? throw Foreign();
+                var index = TakeInt(ref bytes) - ArrayClassHandle - 1;
+                return arrays.ElementAtOrDefault(index) ?? throw Foreign();
             case NewArray when arrays.Count == 0:
                 Expect(ref bytes, ArrayClass);
                 break;
-            case NewArray when Take(ref bytes, 1)[0] == Reference && TakeInt(ref bytes) == ArrayClassHandle:
+            case NewArray:
+                Expect(ref bytes, [Reference]);
+                var classHandle = TakeInt(ref bytes);
+                if (classHandle != ArrayClassHandle)
+                {
+                    throw Foreign();
+                }
+
                 break;
             default:
                 throw Foreign();

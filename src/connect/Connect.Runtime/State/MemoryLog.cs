@@ -20,7 +20,8 @@ internal sealed class MemoryLog(Action<ConsumedRecord<string, byte[]>> apply, Ac
         {
             foreach (var (key, value) in records)
             {
-                apply(new ConsumedRecord<string, byte[]>("", 0, ++_lastOffset, default, key, value, []));
+                _lastOffset++;
+                apply(new ConsumedRecord<string, byte[]>("", 0, _lastOffset, default, key, value, []));
             }
 
             changed?.Invoke();

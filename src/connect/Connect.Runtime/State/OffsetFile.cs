@@ -23,7 +23,8 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
     private OffsetFile(string path)
     {
         // Follow a link, because the rename would replace it.
-        _path = new FileInfo(path) is { LinkTarget: not null } link ? link.ResolveLinkTarget(returnFinalTarget: true)!.FullName : path;
+        var file = new FileInfo(path);
+        _path = file.LinkTarget is null ? path : file.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
         _lock = new FileStream($"{_path}.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
     }
 
@@ -61,20 +62,20 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
             var records = offsets.Select(offset => _offsets.Record(connector, offset.Key, offset.Value)).ToList();
-            var next = new Dictionary<string, byte[]>(_stored);
+            var updatedOffsets = new Dictionary<string, byte[]>(_stored);
             foreach (var (key, value) in records)
             {
                 if (value is null)
                 {
-                    next.Remove(key);
+                    updatedOffsets.Remove(key);
                 }
                 else
                 {
-                    next[key] = value;
+                    updatedOffsets[key] = value;
                 }
             }
 
-            Save(next);
+            Save(updatedOffsets);
             records.ForEach(record => _offsets.Apply(record.Key, record.Value));
             return Task.CompletedTask;
         }
@@ -96,8 +97,10 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 
     private void Load()
     {
+        var bytes = File.Exists(_path) ? File.ReadAllBytes(_path) : [];
+
         // Kafka's worker also takes an empty file as one without offsets.
-        var entries = File.Exists(_path) && File.ReadAllBytes(_path) is { Length: > 0 } bytes ? JavaMap.Read(bytes) : [];
+        var entries = bytes.Length > 0 ? JavaMap.Read(bytes) : [];
         foreach (var (key, value) in entries)
         {
             if (key is not null && value is not null)
@@ -114,19 +117,20 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 
     private void Save(Dictionary<string, byte[]> offsets)
     {
-        var next = $"{_path}.next";
-        using (var file = new FileStream(next, FileMode.Create, FileAccess.Write))
+        var temporaryPath = $"{_path}.next";
+        using (var file = new FileStream(temporaryPath, FileMode.Create, FileAccess.Write))
         {
             if (!OperatingSystem.IsWindows() && File.Exists(_path))
             {
                 File.SetUnixFileMode(file.SafeFileHandle, File.GetUnixFileMode(_path));
             }
 
-            file.Write(JavaMap.Write([.. offsets.Select(offset => (Encoding.UTF8.GetBytes(offset.Key), offset.Value))]).Span);
+            var entries = offsets.Select(offset => (Encoding.UTF8.GetBytes(offset.Key), offset.Value));
+            file.Write(JavaMap.Write([.. entries]).Span);
             DiskSync.SyncFile(file);
         }
 
-        File.Move(next, _path, overwrite: true);
+        File.Move(temporaryPath, _path, overwrite: true);
         DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
         _stored = offsets;
     }
