@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Json;
 using Milena.Client;
 
@@ -39,16 +40,11 @@ internal static class SourceMap
                 case bool flag:
                     json.WriteBooleanValue(flag);
                     break;
-                case double or float
-                    when keepsFractions && Convert.ToDouble(value, System.Globalization.CultureInfo.InvariantCulture) is var number
-                        && double.IsFinite(number):
-                    json.WriteRawValue(Api.JavaText.Of(number));
-                    break;
                 case double or float:
-                    json.WriteNumberValue(Convert.ToDouble(value, System.Globalization.CultureInfo.InvariantCulture));
+                    WriteFloat(json, Convert.ToDouble(value, CultureInfo.InvariantCulture), keepsFractions);
                     break;
                 case sbyte or byte or short or ushort or int or uint or long:
-                    json.WriteNumberValue(Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture));
+                    json.WriteNumberValue(Convert.ToInt64(value, CultureInfo.InvariantCulture));
                     break;
                 default:
                     throw new Api.DataException(
@@ -69,13 +65,26 @@ internal static class SourceMap
         _ => throw new FormatException("A source partition or offset must be a JSON object."),
     };
 
+    private static void WriteFloat(Utf8JsonWriter json, double number, bool keepsFractions)
+    {
+        if (keepsFractions && double.IsFinite(number))
+        {
+            json.WriteRawValue(Api.JavaText.Of(number));
+        }
+        else
+        {
+            json.WriteNumberValue(number);
+        }
+    }
+
     private static object? ValueOf(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         JsonValueKind.String => value.GetString(),
-        JsonValueKind.Number => value.TryGetInt64(out var number) ? (object)number : value.GetDouble(),
+        JsonValueKind.Number when value.TryGetInt64(out var integer) => integer,
+        JsonValueKind.Number => value.GetDouble(),
         _ => throw new FormatException("A source partition or offset holds numbers, texts, booleans and null alone."),
     };
 }
@@ -90,7 +99,7 @@ internal sealed class OffsetReplay
         ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>>.Empty;
 
     public IReadOnlyDictionary<string, object?>? Find(string connector, IReadOnlyDictionary<string, object?> partition) =>
-        _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition))?.Offset;
+        FindEntry(connector, partition)?.Offset;
 
     public IEnumerable<SourceOffset> Of(string connector) => _byConnector.GetValueOrDefault(connector)?.Values ?? [];
 
@@ -98,15 +107,13 @@ internal sealed class OffsetReplay
         string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         // Reuse the existing key: another worker may have written its members in another order, and compaction keeps one record for each spelling.
-        var key = _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition))?.Key
-            ?? System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json =>
-            {
-                json.WriteStartArray();
-                json.WriteStringValue(connector);
-                SourceMap.Write(json, partition);
-                json.WriteEndArray();
-            }));
-        return KeyValuePair.Create(key, offset is null ? null : StateJson.WriteValue(json => SourceMap.Write(json, offset, keepsFractions: true)));
+        var key = FindEntry(connector, partition)?.Key ?? FormatKey(connector, partition);
+        if (offset is null)
+        {
+            return new(key, null);
+        }
+
+        return new(key, StateJson.WriteValue(json => SourceMap.Write(json, offset, keepsFractions: true)));
     }
 
     public void Apply(ConsumedRecord<string, byte[]> record) => Apply(record.Key ?? "", record.Value);
@@ -118,10 +125,33 @@ internal sealed class OffsetReplay
         var partition = SourceMap.Read(key.RootElement[1]) ?? ImmutableSortedDictionary<string, object?>.Empty;
         using var value = recordValue is null ? null : JsonDocument.Parse(recordValue);
         var offset = value is null ? null : SourceMap.Read(value.RootElement);
-        var known = _byConnector.GetValueOrDefault(connector) ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
-        var text = SourceMap.TextOf(partition);
-        _byConnector = _byConnector.SetItem(
-            connector, offset is null ? known.Remove(text) : known.SetItem(text, new SourceOffset(partition, offset, recordKey)));
+        var offsets = _byConnector.GetValueOrDefault(connector) ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
+        var partitionKey = SourceMap.TextOf(partition);
+        if (offset is null)
+        {
+            offsets = offsets.Remove(partitionKey);
+        }
+        else
+        {
+            offsets = offsets.SetItem(partitionKey, new SourceOffset(partition, offset, recordKey));
+        }
+
+        _byConnector = _byConnector.SetItem(connector, offsets);
+    }
+
+    private SourceOffset? FindEntry(string connector, IReadOnlyDictionary<string, object?> partition) =>
+        _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition));
+
+    private static string FormatKey(string connector, IReadOnlyDictionary<string, object?> partition)
+    {
+        var bytes = StateJson.WriteValue(json =>
+        {
+            json.WriteStartArray();
+            json.WriteStringValue(connector);
+            SourceMap.Write(json, partition);
+            json.WriteEndArray();
+        });
+        return System.Text.Encoding.UTF8.GetString(bytes);
     }
 }
 

@@ -41,8 +41,11 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
 
     public async Task WriteAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
-        CancellationToken cancellation) =>
-        await _records.WriteAsync((await RecordsOfAsync(connector, offsets, cancellation)).Records, cancellation);
+        CancellationToken cancellation)
+    {
+        var batch = await RecordsOfAsync(connector, offsets, cancellation);
+        await _records.WriteAsync(batch.Records, cancellation);
+    }
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
@@ -55,7 +58,11 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await (_opening.IsValueCreated ? _opening.Value : Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_opening.IsValueCreated)
+        {
+            await _opening.Value.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         await _records.DisposeAsync();
         _stopping.Dispose();
     }

@@ -69,12 +69,26 @@ internal sealed class StatusReplay
     public PluginStatus? Find(string connector, int? task) => _byKey.GetValueOrDefault(KeyOf(connector, task));
 
     /// <returns>Records per second; null until the worker that runs the task has measured them.</returns>
-    public double? RateOf(JobId task) => Find(task.Connector, task.Task) switch
+    public double? RateOf(JobId task)
     {
-        null or { State: PluginStatus.Unassigned } => null,
-        { State: not PluginStatus.Running } => 0,
-        var status => _rates.TryGetValue(TaskRate.KeyOf(task), out var rate) && rate.Worker == status.Worker ? rate.RecordsPerSecond : null,
-    };
+        var status = Find(task.Connector, task.Task);
+        if (status is null or { State: PluginStatus.Unassigned })
+        {
+            return null;
+        }
+
+        if (status.State != PluginStatus.Running)
+        {
+            return 0;
+        }
+
+        if (!_rates.TryGetValue(TaskRate.KeyOf(task), out var rate) || rate.Worker != status.Worker)
+        {
+            return null;
+        }
+
+        return rate.RecordsPerSecond;
+    }
 
     /// <summary>The topics that a connector has used since it was made or its list was emptied.</summary>
     public IEnumerable<string> TopicsOf(string connector) => _topics.Where(topic => topic.Connector == connector).Select(topic => topic.Topic);
@@ -89,8 +103,15 @@ internal sealed class StatusReplay
 
     /// <param name="status">Null deletes the status.</param>
     /// <param name="generation">Kafka's worker uses the status with the newest generation.</param>
-    public static KeyValuePair<string, byte[]?> Status(string connector, int? task, PluginStatus? status, int generation) =>
-        KeyValuePair.Create(KeyOf(connector, task), status is null ? null : StateJson.Write(json =>
+    public static KeyValuePair<string, byte[]?> Status(string connector, int? task, PluginStatus? status, int generation)
+    {
+        var key = KeyOf(connector, task);
+        if (status is null)
+        {
+            return new(key, null);
+        }
+
+        var value = StateJson.Write(json =>
         {
             json.WriteString("state", status.State);
             json.WriteString("trace", status.Trace);
@@ -109,10 +130,19 @@ internal sealed class StatusReplay
 
                 json.WriteEndObject();
             }
-        }));
+        });
+        return new(key, value);
+    }
 
-    public static KeyValuePair<string, byte[]?> Topic(string connector, string topic, int task, DateTimeOffset now, bool isUsed = true) =>
-        KeyValuePair.Create($"{TopicPrefix}{topic}{TopicSeparator}{connector}", isUsed ? StateJson.Write(json =>
+    public static KeyValuePair<string, byte[]?> Topic(string connector, string topic, int task, DateTimeOffset now, bool isUsed = true)
+    {
+        var key = $"{TopicPrefix}{topic}{TopicSeparator}{connector}";
+        if (!isUsed)
+        {
+            return new(key, null);
+        }
+
+        var value = StateJson.Write(json =>
         {
             json.WriteStartObject("topic");
             json.WriteString("name", topic);
@@ -120,7 +150,9 @@ internal sealed class StatusReplay
             json.WriteNumber("task", task);
             json.WriteNumber("discoverTimestamp", now.ToUnixTimeMilliseconds());
             json.WriteEndObject();
-        }) : null);
+        });
+        return new(key, value);
+    }
 
     public void Apply(ConsumedRecord<string, byte[]> record)
     {
@@ -128,8 +160,9 @@ internal sealed class StatusReplay
         if (key.StartsWith(TopicPrefix, StringComparison.Ordinal))
         {
             var separator = key.IndexOf(TopicSeparator, StringComparison.Ordinal);
-            var topic = (key[(separator + TopicSeparator.Length)..], key[TopicPrefix.Length..separator]);
-            _topics = record.Value is null ? _topics.Remove(topic) : _topics.Add(topic);
+            var connector = key[(separator + TopicSeparator.Length)..];
+            var topic = key[TopicPrefix.Length..separator];
+            _topics = record.Value is null ? _topics.Remove((connector, topic)) : _topics.Add((connector, topic));
         }
         else if (key.StartsWith(TaskRate.Prefix, StringComparison.Ordinal))
         {
@@ -142,22 +175,38 @@ internal sealed class StatusReplay
         else if (key.StartsWith(ConnectorPrefix, StringComparison.Ordinal) || key.StartsWith(TaskPrefix, StringComparison.Ordinal))
         {
             using var document = JsonDocument.Parse(record.Value);
-            var value = document.RootElement;
-            _byKey = _byKey.SetItem(key, new PluginStatus(
-                value.GetProperty("state").GetString()!, Text(value, "worker_id") ?? "", Text(value, "trace"), Text(value, "version"))
-            {
-                Notes = value.TryGetProperty("notes", out var notes)
-                    ? notes.EnumerateObject().ToImmutableSortedDictionary(property => property.Name, property => property.Value.GetString()!)
-                    : ImmutableSortedDictionary<string, string>.Empty,
-                Retrying = value.TryGetProperty("retrying", out var retrying)
-                    ? new Retrying(
-                        DateTimeOffset.FromUnixTimeMilliseconds(retrying.GetProperty("since").GetInt64()),
-                        Text(retrying, "reason") ?? "",
-                        retrying.GetProperty("failed").GetBoolean())
-                    : null,
-                Dropped = value.TryGetProperty(DropJson.Member, out var dropped) ? dropped.Deserialize(DropJson.Default.DropReport) : null,
-            });
+            _byKey = _byKey.SetItem(key, ReadStatus(document.RootElement));
         }
+    }
+
+    private static PluginStatus ReadStatus(JsonElement value)
+    {
+        var status = new PluginStatus(
+            value.GetProperty("state").GetString()!,
+            Text(value, "worker_id") ?? "",
+            Text(value, "trace"),
+            Text(value, "version"));
+        if (value.TryGetProperty("notes", out var notesJson))
+        {
+            var notes = notesJson.EnumerateObject()
+                .ToImmutableSortedDictionary(property => property.Name, property => property.Value.GetString()!);
+            status = status with { Notes = notes };
+        }
+
+        if (value.TryGetProperty("retrying", out var retrying))
+        {
+            var since = DateTimeOffset.FromUnixTimeMilliseconds(retrying.GetProperty("since").GetInt64());
+            var reason = Text(retrying, "reason") ?? "";
+            var hasFailed = retrying.GetProperty("failed").GetBoolean();
+            status = status with { Retrying = new Retrying(since, reason, hasFailed) };
+        }
+
+        if (value.TryGetProperty(DropJson.Member, out var dropped))
+        {
+            status = status with { Dropped = dropped.Deserialize(DropJson.Default.DropReport) };
+        }
+
+        return status;
     }
 
     private static string KeyOf(string connector, int? task) => task is { } index ? $"{TaskPrefix}{connector}-{index}" : ConnectorPrefix + connector;

@@ -12,12 +12,20 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
     public static string KeyOf(JobId task) => $"{Prefix}{task.Connector}-{task.Task}";
 
     /// <param name="rate">Null deletes the record.</param>
-    public static KeyValuePair<string, byte[]?> RecordOf(JobId task, TaskRate? rate) =>
-        KeyValuePair.Create(KeyOf(task), rate is null ? null : StateJson.Write(json =>
+    public static KeyValuePair<string, byte[]?> RecordOf(JobId task, TaskRate? rate)
+    {
+        if (rate is null)
+        {
+            return new(KeyOf(task), null);
+        }
+
+        var value = StateJson.Write(json =>
         {
             json.WriteString("worker_id", rate.Worker);
             json.WriteNumber(Member, rate.RecordsPerSecond);
-        }));
+        });
+        return new(KeyOf(task), value);
+    }
 
     public static TaskRate Parse(byte[] value)
     {

@@ -47,15 +47,18 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
                 _whole = TypeOf(part);
             }
+            else if (pair.Length == 2)
+            {
+                _fields[pair[0]] = TypeOf(pair[1]);
+            }
             else
             {
-                _fields[pair[0]] = pair.Length == 2
-                    ? TypeOf(pair[1])
-                    : throw new ConfigException(Spec, part, "Invalid mapping: it has the form field:type");
+                throw new ConfigException(Spec, part, "Invalid mapping: it has the form field:type");
             }
         }
 
-        if (_whole.HasValue == (_fields.Count > 0))
+        var hasExactlyOneForm = _whole.HasValue != (_fields.Count > 0);
+        if (!hasExactlyOneForm)
         {
             throw new ConfigException(Spec, config.Find(Spec), "It must name either one type for the whole value, or fields with their types");
         }
@@ -72,30 +75,37 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
         if (_whole is { } type)
         {
-            return With(record, schema is null ? null : Derive(schema, old => Renamed(old, Retyped(old, type))), To(type, schema, data));
+            var castSchema = schema is null ? null : Derive(schema, old => Renamed(old, Retyped(old, type)));
+            return With(record, castSchema, To(type, schema, data));
         }
 
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
-            foreach (var (name, to) in _fields)
+            foreach (var (name, fieldType) in _fields)
             {
-                map[name] = CastField(name, to, null, map.GetValueOrDefault(name));
+                map[name] = CastField(name, fieldType, null, map.GetValueOrDefault(name));
             }
 
             return With(record, null, map);
         }
 
-        var casted = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
-        var from = AsStruct(data, Purpose);
-        var result = new Struct(casted);
+        var outputSchema = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
+        var input = AsStruct(data, Purpose);
+        var result = new Struct(outputSchema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            var name = schema.Fields[i].Name;
-            result[name] = _fields.TryGetValue(name, out var to) ? CastField(name, to, schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
+            var field = schema.Fields[i];
+            var value = ValueOf(input, i);
+            if (_fields.TryGetValue(field.Name, out var fieldType))
+            {
+                value = CastField(field.Name, fieldType, field.Schema, value);
+            }
+
+            result[field.Name] = value;
         }
 
-        return With(record, casted, result);
+        return With(record, outputSchema, result);
     }
 
     private Field RetypeIfListed(Field field) =>
@@ -114,9 +124,22 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>A time outside .NET's range is held as a number, so the schema decides whether it is written as a time.</summary>
-    private static object? To(SchemaType type, Schema? schema, object? value) => type == SchemaType.String && LogicalTypes.IsWide(schema, value)
-        ? WideTime.Of(schema, value)?.ToString(value is int ? "" : $"'T'{JavaText.TimeFormat}") ?? "24:00:00.000Z"
-        : ValueCaster.To(type, value);
+    private static object? To(SchemaType type, Schema? schema, object? value)
+    {
+        if (type != SchemaType.String || !LogicalTypes.IsWide(schema, value))
+        {
+            return ValueCaster.To(type, value);
+        }
+
+        if (WideTime.Of(schema, value) is not { } time)
+        {
+            // The end of the day is the only time of day that is held as a number.
+            return "24:00:00.000Z";
+        }
+
+        var isDate = value is int;
+        return time.ToString(isDate ? "" : $"'T'{JavaText.TimeFormat}");
+    }
 
     private static SchemaType TypeOf(string text)
     {
@@ -131,13 +154,18 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
-    private static Schema Renamed(Schema old, Schema schema) =>
-        old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp
-            ? schema
-            : schema with { Name = old.Name, Version = old.Version, Doc = old.Doc, Parameters = old.Parameters };
+    private static Schema Renamed(Schema old, Schema schema)
+    {
+        if (old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp)
+        {
+            return schema;
+        }
+
+        return schema with { Name = old.Name, Version = old.Version, Doc = old.Doc, Parameters = old.Parameters };
+    }
 
     private static Schema Retyped(Schema old, SchemaType type) =>
-        new(type) { IsOptional = old.IsOptional, Default = old.Default is null ? null : ValueCaster.To(type, old.Default) };
+        new(type) { IsOptional = old.IsOptional, Default = ValueCaster.To(type, old.Default) };
 }
 
 /// <summary>For keys.</summary>

@@ -22,15 +22,22 @@ public abstract class Drop(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = (_behavior, SchemaOf(record)) switch
+        if (_behavior == "nullify" || SchemaOf(record) is not { } schema)
         {
-            ("nullify", _) or (_, null) => null,
-            ("force_optional", { } given) => Derive(given, original => original.Optional()),
-            ("validate", { IsOptional: false } given) =>
-                throw new DataException($"{Behavior}=validate needs an optional schema, and this is {given}."),
-            (_, var given) => given,
-        };
-        return With(record, schema, null);
+            return With(record, schema: null, data: null);
+        }
+
+        if (_behavior == "validate" && !schema.IsOptional)
+        {
+            throw new DataException($"{Behavior}=validate needs an optional schema, and this is {schema}.");
+        }
+
+        if (_behavior == "force_optional")
+        {
+            schema = Derive(schema, original => original.Optional());
+        }
+
+        return With(record, schema, data: null);
     }
 }
 

@@ -28,9 +28,9 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        _path = config.GetString(Syntax).Equals("V2", StringComparison.OrdinalIgnoreCase)
-            ? FieldPath.Parse(config.GetString(Name))
-            : [config.GetString(Name)];
+        var isPath = config.GetString(Syntax).Equals("V2", StringComparison.OrdinalIgnoreCase);
+        var field = config.GetString(Name);
+        _path = isPath ? FieldPath.Parse(field) : [field];
     }
 
     public override ConnectRecord Apply(ConnectRecord record)

@@ -58,10 +58,11 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_fields, _headers) = (Read(config, Fields, FieldPrefix), Read(config, Headers, HeaderPrefix));
+        _fields = Read(config, Fields, FieldPrefix);
+        _headers = Read(config, Headers, HeaderPrefix);
         _route = config.Find(Route) is { Length: > 0 } route ? route : null;
-        var isOld = config.Find(Deletes) is null && (config.Find(OldDeletes) ?? config.Find(OldTombstones)) is not null;
-        if (isOld)
+        var hasOldSettings = config.Find(OldDeletes) is not null || config.Find(OldTombstones) is not null;
+        if (hasOldSettings && config.Find(Deletes) is null)
         {
             _deletes = config.Find(OldDeletes)?.ToLowerInvariant() switch
             {
@@ -87,18 +88,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     {
         if (record.IsTombstone)
         {
-            // A tombstone has no envelope, so only the operation header can be added: its row was deleted.
-            return _dropsTombstones
-                ? null
-                : record with
-                {
-                    Headers =
-                    [
-                        .. record.Headers,
-                        .. _headers.Where(header => header is { Part: null, Field: Operation })
-                        .Select(header => new Header(header.Name, Schema.String, "d"))
-                    ]
-                };
+            return _dropsTombstones ? null : AddTombstoneHeaders(record);
         }
 
         if (record.ValueSchema is not { Name: { } name } schema || !name.EndsWith(".Envelope", StringComparison.Ordinal))
@@ -109,39 +99,73 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         var envelope = AsStruct(record.Value, Purpose);
         var after = envelope["after"] as Struct;
         var before = envelope["before"] as Struct;
-        if (after is null && (before is null || _deletes == DeletedRows.Drop))
+        var isDeleted = after is null;
+        var row = after ?? before;
+        var isDroppedDelete = isDeleted && _deletes == DeletedRows.Drop;
+        if (row is null || isDroppedDelete)
         {
             // Drop the deleted row, or the event of a truncated table, which has no row at all.
             return null;
         }
 
-        var row = after ?? before!;
-        var routed = record with
+        var addedHeaders = _headers
+            .Where(header => header.FindSchema(schema) is not null)
+            .Select(header => new Header(header.Name, header.FindSchema(schema), header.Find(envelope)));
+        var routed = record with { Headers = [.. record.Headers, .. addedHeaders], Topic = ChooseTopic(record, row) };
+        if (isDeleted && _deletes == DeletedRows.Empty)
         {
-            Headers =
-            [
-                .. record.Headers,
-                .. _headers.Where(header => header.FindSchema(schema) is not null)
-                    .Select(header => new Header(header.Name, header.FindSchema(schema), header.Find(envelope)))
-            ],
-            // Keep the topic if the column is empty: a deleted row often has only its key.
-            Topic = _route is not null && row[_route]?.ToString() is { } topic && !string.IsNullOrWhiteSpace(topic) ? topic : record.Topic,
-        };
-        return after is null && _deletes == DeletedRows.Empty
-            ? With(routed, null, null)
-            : With(routed, Extend(schema, row.Schema), row, envelope, isDeleted: after is null);
+            return With(routed, null, null);
+        }
+
+        if (_fields.Count == 0 && _deletes != DeletedRows.Rewrite)
+        {
+            return With(routed, row.Schema, row);
+        }
+
+        var extendedSchema = Derive(schema, envelopeSchema => ExtendRowSchema(envelopeSchema, row.Schema));
+        return With(routed, extendedSchema, ExtendRow(extendedSchema, row, envelope, isDeleted));
     }
 
-    private static List<Addition> Read(ConfigValues config, string setting, string prefix) =>
-    [
-        .. config.GetList(setting).Where(text => text.Length > 0).Select(text =>
+    /// <summary>A tombstone has no envelope, so only the operation header can be added: its row was deleted.</summary>
+    private ConnectRecord AddTombstoneHeaders(ConnectRecord tombstone)
+    {
+        var operationHeaders = _headers
+            .Where(header => header is { Part: null, Field: Operation })
+            .Select(header => new Header(header.Name, Schema.String, "d"));
+        return tombstone with { Headers = [.. tombstone.Headers, .. operationHeaders] };
+    }
+
+    private string ChooseTopic(ConnectRecord record, Struct row)
+    {
+        if (_route is null)
         {
-            var (path, name) = text.Split(':', 2) is [var first, var second] ? (first, second) : (text, text.Replace('.', '_'));
-            return path.Split('.', 2) is [var part, var field]
-                ? new Addition(part, field, config.GetString(prefix) + name)
-                : new Addition(PlaceOf(path), path, config.GetString(prefix) + name);
-        }),
-    ];
+            return record.Topic;
+        }
+
+        // Keep the topic if the column is empty: a deleted row often has only its key.
+        var topic = row[_route]?.ToString();
+        return string.IsNullOrWhiteSpace(topic) ? record.Topic : topic;
+    }
+
+    private static List<Addition> Read(ConfigValues config, string setting, string prefixSetting)
+    {
+        var entries = config.GetList(setting).Where(text => text.Length > 0);
+        return [.. entries.Select(text => ParseAddition(text, config.GetString(prefixSetting)))];
+    }
+
+    /// <param name="text">Has the form <c>[part.]field[:name]</c>.</param>
+    private static Addition ParseAddition(string text, string prefix)
+    {
+        var pathAndName = text.Split(':', 2);
+        var path = pathAndName[0];
+        var name = pathAndName.Length == 2 ? pathAndName[1] : path.Replace('.', '_');
+        if (path.Split('.', 2) is [var part, var field])
+        {
+            return new Addition(part, field, prefix + name);
+        }
+
+        return new Addition(PlaceOf(path), path, prefix + name);
+    }
 
     /// <summary>The struct that holds a field whose name has no prefix; null for the envelope itself.</summary>
     private static string? PlaceOf(string field) => field switch
@@ -151,23 +175,30 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         _ => "source",
     };
 
-    private Schema Extend(Schema envelope, Schema row) => _fields.Count == 0 && _deletes != DeletedRows.Rewrite ? row : Derive(envelope, _ => row with
+    private Schema ExtendRowSchema(Schema envelope, Schema row)
     {
-        IsOptional = false,
-        Fields =
-        [
-            .. row.Fields,
-            .. _fields.Select(field => (field.Name, Schema: field.FindSchema(envelope))).Where(entry => entry.Schema is not null)
-                .Select(entry => new Field(entry.Name, entry.Schema!)),
-            .. _deletes == DeletedRows.Rewrite ? [new Field(Deleted, Schema.String.Optional())] : Array.Empty<Field>(),
-        ],
-    });
+        List<Field> fields = [.. row.Fields];
+        foreach (var addition in _fields)
+        {
+            if (addition.FindSchema(envelope) is { } schema)
+            {
+                fields.Add(new Field(addition.Name, schema));
+            }
+        }
 
-    private ConnectRecord With(ConnectRecord record, Schema schema, Struct row, Struct envelope, bool isDeleted)
+        if (_deletes == DeletedRows.Rewrite)
+        {
+            fields.Add(new Field(Deleted, Schema.String.Optional()));
+        }
+
+        return row with { IsOptional = false, Fields = [.. fields] };
+    }
+
+    private Struct ExtendRow(Schema schema, Struct row, Struct envelope, bool isDeleted)
     {
         if (ReferenceEquals(schema, row.Schema))
         {
-            return With(record, schema, row);
+            return row;
         }
 
         var result = new Struct(schema);
@@ -186,7 +217,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             result[Deleted] = isDeleted ? "true" : "false";
         }
 
-        return With(record, schema, result);
+        return result;
     }
 
     /// <param name="Part">The struct within the envelope; null for the envelope itself.</param>
@@ -194,8 +225,16 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     private sealed record Addition(string? Part, string Field, string Name)
     {
         /// <returns>Null where envelopes have no such field.</returns>
-        public Schema? FindSchema(Schema envelope) => (Part is null ? envelope : envelope.FieldOf(Part)?.Schema)?.FieldOf(Field)?.Schema.Optional();
+        public Schema? FindSchema(Schema envelope)
+        {
+            var parent = Part is null ? envelope : envelope.FieldOf(Part)?.Schema;
+            return parent?.FieldOf(Field)?.Schema.Optional();
+        }
 
-        public object? Find(Struct envelope) => (Part is null ? envelope : envelope[Part] as Struct)?[Field];
+        public object? Find(Struct envelope)
+        {
+            var parent = Part is null ? envelope : envelope[Part] as Struct;
+            return parent?[Field];
+        }
     }
 }

@@ -12,18 +12,19 @@ internal static class FieldPath
     public static IReadOnlyList<string> Parse(string text)
     {
         var steps = new List<string>();
-        for (var at = 0; at <= text.Length;)
+        var position = 0;
+        while (position <= text.Length)
         {
-            if (at < text.Length && text[at] == Quote)
+            if (position < text.Length && text[position] == Quote)
             {
-                steps.Add(ReadQuoted(text, ref at));
+                steps.Add(ReadQuoted(text, ref position));
             }
             else
             {
-                var dot = text.IndexOf('.', at);
+                var dot = text.IndexOf('.', position);
                 var end = dot < 0 ? text.Length : dot;
-                steps.Add(text[at..end]);
-                at = end + 1;
+                steps.Add(text[position..end]);
+                position = end + 1;
             }
         }
 
@@ -31,19 +32,20 @@ internal static class FieldPath
     }
 
     /// <summary>A quoted name ends with a backtick before a dot or the end. A backslash before a backtick makes it a letter of the name.</summary>
-    private static string ReadQuoted(string text, ref int at)
+    private static string ReadQuoted(string text, ref int position)
     {
         var name = new StringBuilder();
-        for (var i = at + 1; i < text.Length; i++)
+        for (var i = position + 1; i < text.Length; i++)
         {
-            if (text[i] == '\\' && i + 1 < text.Length && text[i + 1] == Quote)
+            char? next = i + 1 < text.Length ? text[i + 1] : null;
+            if (text[i] == '\\' && next == Quote)
             {
                 name.Append(Quote);
                 i++;
             }
-            else if (text[i] == Quote && (i + 1 == text.Length || text[i + 1] == '.'))
+            else if (text[i] == Quote && next is null or '.')
             {
-                at = i + 2;
+                position = i + 2;
                 return name.ToString();
             }
             else
@@ -53,6 +55,6 @@ internal static class FieldPath
         }
 
         throw new ConfigException(
-            $"The backtick at position {at} of {text} is never closed. Close it, or write \\` for the character itself.");
+            $"The backtick at position {position} of {text} is never closed. Close it, or write \\` for the character itself.");
     }
 }

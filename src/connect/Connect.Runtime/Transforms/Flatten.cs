@@ -38,26 +38,31 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var from = AsStruct(data, Purpose);
+        var input = AsStruct(data, Purpose);
         var flat = new Struct(Derive(schema, old => old with { Fields = [.. FieldsOf(old, "", isOptional: false)] }));
-        Collect(from, "", flat);
+        Collect(input, "", flat);
         return With(record, flat.Schema, flat);
     }
 
     private string NameOf(string parent, string name) => parent.Length == 0 ? name : parent + _delimiter + name;
 
-    private void Collect(IReadOnlyDictionary<object, object?> from, string parent, Dictionary<object, object?> to)
+    private void Collect(IReadOnlyDictionary<object, object?> input, string parent, Dictionary<object, object?> output)
     {
-        foreach (var (key, value) in from)
+        foreach (var (key, value) in input)
         {
-            var name = NameOf(parent, key as string ?? throw new DataException($"Only maps with names can be flattened, and one has the key {key}."));
+            if (key is not string keyName)
+            {
+                throw new DataException($"Only maps with names can be flattened, and one has the key {key}.");
+            }
+
+            var name = NameOf(parent, keyName);
             if (value is IReadOnlyDictionary<object, object?> inner)
             {
-                Collect(inner, name, to);
+                Collect(inner, name, output);
             }
             else
             {
-                to[name] = value;
+                output[name] = value;
             }
         }
     }
@@ -86,19 +91,24 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         }
     }
 
-    private void Collect(Struct? from, string parent, Struct to)
+    private void Collect(Struct? input, string parent, Struct output)
     {
-        for (var i = 0; i < from?.Schema.Fields.Count; i++)
+        if (input is null)
         {
-            var field = from.Schema.Fields[i];
+            return;
+        }
+
+        for (var i = 0; i < input.Schema.Fields.Count; i++)
+        {
+            var field = input.Schema.Fields[i];
             var name = NameOf(parent, field.Name);
             if (field.Schema.Type == SchemaType.Struct)
             {
-                Collect(from[i] as Struct, name, to);
+                Collect(input[i] as Struct, name, output);
             }
             else
             {
-                to[name] = from[i];
+                output[name] = input[i];
             }
         }
     }

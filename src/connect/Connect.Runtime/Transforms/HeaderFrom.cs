@@ -38,8 +38,9 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_fields, _headers, _moves) =
-            (config.GetList(Fields), config.GetList(Headers), config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase));
+        _fields = config.GetList(Fields);
+        _headers = config.GetList(Headers);
+        _moves = config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase);
         if (_fields.Count != _headers.Count || _fields.Count == 0)
         {
             throw new ConfigException($"'{Fields}' and '{Headers}' are read in pairs. Give at least one field, and one header for each.");
@@ -52,35 +53,52 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
         var data = DataOf(record);
         if (schema is null)
         {
-            var map = AsMap(data, Purpose);
-            var headers = _fields.Select((field, index) => new Header(_headers[index], null, map.GetValueOrDefault(field)));
-            record = record with { Headers = [.. record.Headers, .. headers] };
-            return _moves ? With(record, null, map.Where(pair => pair.Key is not string name || !_fields.Contains(name)).ToDictionary()) : record;
+            return ApplyToMap(record, AsMap(data, Purpose));
         }
 
-        var from = AsStruct(data, Purpose);
-        record = record with
-        {
-            Headers =
-            [
-                .. record.Headers,
-                .. _fields.Select((field, index) => schema.IndexOf(field) is var at and >= 0
-                    ? new Header(_headers[index], schema.Fields[at].Schema, ValueOf(from, at))
-                    : throw new DataException($"{schema} has no field '{field}'.")),
-            ],
-        };
+        return ApplyToStruct(record, schema, AsStruct(data, Purpose));
+    }
+
+    private ConnectRecord ApplyToMap(ConnectRecord record, IReadOnlyDictionary<object, object?> map)
+    {
+        var headers = _fields.Select((field, index) => new Header(_headers[index], null, map.GetValueOrDefault(field)));
+        record = record with { Headers = [.. record.Headers, .. headers] };
         if (!_moves)
         {
             return record;
         }
 
-        var rest = new Struct(Derive(schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
-        foreach (var field in rest.Schema.Fields)
+        var remainder = map.Where(pair => pair.Key is not string name || !_fields.Contains(name)).ToDictionary();
+        return With(record, null, remainder);
+    }
+
+    private ConnectRecord ApplyToStruct(ConnectRecord record, Schema schema, Struct input)
+    {
+        List<Header> headers = [.. record.Headers];
+        for (var i = 0; i < _fields.Count; i++)
         {
-            rest[field.Name] = ValueOf(from, schema.IndexOf(field.Name));
+            var fieldIndex = schema.IndexOf(_fields[i]);
+            if (fieldIndex < 0)
+            {
+                throw new DataException($"{schema} has no field '{_fields[i]}'.");
+            }
+
+            headers.Add(new Header(_headers[i], schema.Fields[fieldIndex].Schema, ValueOf(input, fieldIndex)));
         }
 
-        return With(record, rest.Schema, rest);
+        record = record with { Headers = headers.AsReadOnly() };
+        if (!_moves)
+        {
+            return record;
+        }
+
+        var remainder = new Struct(Derive(schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
+        foreach (var field in remainder.Schema.Fields)
+        {
+            remainder[field.Name] = ValueOf(input, schema.IndexOf(field.Name));
+        }
+
+        return With(record, remainder.Schema, remainder);
     }
 }
 

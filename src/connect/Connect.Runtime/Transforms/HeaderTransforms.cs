@@ -46,8 +46,12 @@ public sealed class InsertHeader : Transform
 
     public override void Start(ConfigValues config)
     {
-        var value = new SimpleHeaderConverter().Read("", config.GetString(Name), System.Text.Encoding.UTF8.GetBytes(config.GetString(Literal)));
-        _header = new Header(config.GetString(Name), value.Schema, value.Value);
+        var name = config.GetString(Name);
+        var literal = System.Text.Encoding.UTF8.GetBytes(config.GetString(Literal));
+
+        // The converter infers the literal's type.
+        var value = new SimpleHeaderConverter().Read("", name, literal);
+        _header = new Header(name, value.Schema, value.Value);
     }
 
     public override ConnectRecord Apply(ConnectRecord record) => record with { Headers = [.. record.Headers, _header] };

@@ -20,9 +20,17 @@ public abstract class HoistField(bool isKey) : DataTransform(isKey)
 
     public override void Start(ConfigValues config) => _name = config.GetString(Name);
 
-    public override ConnectRecord Apply(ConnectRecord record) => SchemaOf(record) is { } schema
-        ? With(record, Derive(schema, Wrapped), new Struct(Derive(schema, Wrapped)) { [_name] = DataOf(record) })
-        : With(record, null, new Dictionary<object, object?> { [_name] = DataOf(record) });
+    public override ConnectRecord Apply(ConnectRecord record)
+    {
+        var data = DataOf(record);
+        if (SchemaOf(record) is not { } schema)
+        {
+            return With(record, null, new Dictionary<object, object?> { [_name] = data });
+        }
+
+        var wrapperSchema = Derive(schema, Wrapped);
+        return With(record, wrapperSchema, new Struct(wrapperSchema) { [_name] = data });
+    }
 
     private Schema Wrapped(Schema schema) => Schema.OfStruct(null, new Field(_name, schema));
 }

@@ -30,16 +30,11 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        Add(Topic, Schema.String, record => record.Topic);
-        Add(Partition, Schema.Int32, record => record.Partition);
-        Add(
-            Offset,
-            Schema.Int64,
-            record =>
-                record is SinkRecord sink ? sink.Origin.Offset : throw new DataException(
-                    $"The records of a source have no offset yet. Remove {Offset}."));
-        Add(Timestamp, LogicalTypes.TimestampSchema, record => record.Timestamp?.UtcDateTime);
-        Add(Static, Schema.String, _ => config.Find(StaticValue));
+        AddInsertion(Topic, Schema.String, record => record.Topic);
+        AddInsertion(Partition, Schema.Int32, record => record.Partition);
+        AddInsertion(Offset, Schema.Int64, record => GetOffset(record));
+        AddInsertion(Timestamp, LogicalTypes.TimestampSchema, record => record.Timestamp?.UtcDateTime);
+        AddInsertion(Static, Schema.String, _ => config.Find(StaticValue));
         if (_insertions.Count == 0)
         {
             throw new ConfigException("No field insertion configured");
@@ -50,16 +45,21 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
             throw new ConfigException(StaticValue, null, $"{Static} names a field, which needs this value");
         }
 
-        void Add(string setting, Schema schema, Func<ConnectRecord, object?> value)
+        void AddInsertion(string setting, Schema schema, Func<ConnectRecord, object?> getValue)
         {
-            if (config.Find(setting) is { Length: > 0 } name)
+            if (config.Find(setting) is not { Length: > 0 } name)
             {
-                var field = name[^1] is '!' or '?' ? name[..^1] : name;
-                _insertions.Add(
-                    (
-                        field.Length > 0 ? field : throw new ConfigException(setting, name, "It has no name for the field"),
-                        name.EndsWith('!') ? schema : schema.Optional(), value));
+                return;
             }
+
+            var field = name[^1] is '!' or '?' ? name[..^1] : name;
+            if (field.Length == 0)
+            {
+                throw new ConfigException(setting, name, "It has no name for the field");
+            }
+
+            var fieldSchema = name.EndsWith('!') ? schema : schema.Optional();
+            _insertions.Add((field, fieldSchema, getValue));
         }
     }
 
@@ -75,33 +75,47 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
-            foreach (var (name, _, value) in _insertions)
+            foreach (var (name, _, getValue) in _insertions)
             {
-                if (value(record) is { } known)
+                if (getValue(record) is { } fieldValue)
                 {
                     // Write milliseconds, because without a schema a time would be serialized as a plain string.
-                    map[name] = known is DateTime time ? LogicalValues.MillisecondsOf(time) : known;
+                    map[name] = fieldValue is DateTime time ? LogicalValues.MillisecondsOf(time) : fieldValue;
                 }
             }
 
             return With(record, null, map);
         }
 
-        var from = AsStruct(data, Purpose);
-        var result = new Struct(
-            Derive(schema,
-                old => old with { Fields = [.. old.Fields, .. _insertions.Select(insertion => new Field(insertion.Name, insertion.Schema))] }));
+        var input = AsStruct(data, Purpose);
+        var result = new Struct(Derive(schema, CreateOutputSchema));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            result[schema.Fields[i].Name] = ValueOf(from, i);
+            result[schema.Fields[i].Name] = ValueOf(input, i);
         }
 
-        foreach (var (name, _, value) in _insertions)
+        foreach (var (name, _, getValue) in _insertions)
         {
-            result[name] = value(record);
+            result[name] = getValue(record);
         }
 
         return With(record, result.Schema, result);
+    }
+
+    private Schema CreateOutputSchema(Schema input)
+    {
+        var insertedFields = _insertions.Select(insertion => new Field(insertion.Name, insertion.Schema));
+        return input with { Fields = [.. input.Fields, .. insertedFields] };
+    }
+
+    private static long GetOffset(ConnectRecord record)
+    {
+        if (record is not SinkRecord sinkRecord)
+        {
+            throw new DataException($"The records of a source have no offset yet. Remove {Offset}.");
+        }
+
+        return sinkRecord.Origin.Offset;
     }
 }
 

@@ -31,7 +31,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_fields, _replacement) = (config.GetList(Fields), config.Find(Replacement));
+        _fields = config.GetList(Fields);
+        _replacement = config.Find(Replacement);
     }
 
     public override ConnectRecord Apply(ConnectRecord record)
@@ -54,15 +55,26 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var from = AsStruct(data, Purpose);
+        var input = AsStruct(data, Purpose);
         var result = new Struct(schema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var (name, type) = schema.Fields[i];
-            var value = ValueOf(from, i);
-            result[name] = !_fields.Contains(name) ? value
-                : LogicalTypes.IsWide(type, value) ? LogicalValues.ToLogical(type, value is int ? (object)0 : 0L)
-                : Mask(name, value);
+            var value = ValueOf(input, i);
+            if (!_fields.Contains(name))
+            {
+                result[name] = value;
+            }
+            else if (LogicalTypes.IsWide(type, value))
+            {
+                // The time is held as a number, but zero is within .NET's range and must become the logical type.
+                var zero = value is int ? (object)0 : 0L;
+                result[name] = LogicalValues.ToLogical(type, zero);
+            }
+            else
+            {
+                result[name] = Mask(name, value);
+            }
         }
 
         return With(record, schema, result);

@@ -25,13 +25,16 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_excluded, _included) = (config.GetList(Exclude), config.GetList(Include));
+        _excluded = config.GetList(Exclude);
+        _included = config.GetList(Include);
         foreach (var pair in config.GetList(Renames))
         {
-            var names = pair.Split(':', StringSplitOptions.TrimEntries);
-            _names[names[0]] = names is [_, { Length: > 0 } name]
-                ? name
-                : throw new ConfigException(Renames, pair, "A renaming has the form old:new");
+            if (pair.Split(':', StringSplitOptions.TrimEntries) is not [var oldName, { Length: > 0 } newName])
+            {
+                throw new ConfigException(Renames, pair, "A renaming has the form old:new");
+            }
+
+            _names[oldName] = newName;
         }
     }
 
@@ -62,26 +65,32 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var from = AsStruct(data, Purpose);
-        var result = new Struct(
-            Derive(
-                schema,
-                old => old with
-                {
-                    Fields = [.. old.Fields.Where(field => IsCached(field.Name)).Select(field => field with { Name = NameOf(field.Name) })]
-                }));
+        var input = AsStruct(data, Purpose);
+        var result = new Struct(Derive(schema, CreateOutputSchema));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             if (IsCached(schema.Fields[i].Name))
             {
-                result[NameOf(schema.Fields[i].Name)] = ValueOf(from, i);
+                result[NameOf(schema.Fields[i].Name)] = ValueOf(input, i);
             }
         }
 
         return With(record, result.Schema, result);
     }
 
-    private bool IsCached(string name) => !_excluded.Contains(name) && (_included.Count == 0 || _included.Contains(name));
+    private Schema CreateOutputSchema(Schema input)
+    {
+        var fields = input.Fields
+            .Where(field => IsCached(field.Name))
+            .Select(field => field with { Name = NameOf(field.Name) });
+        return input with { Fields = [.. fields] };
+    }
+
+    private bool IsCached(string name)
+    {
+        var isIncluded = _included.Count == 0 || _included.Contains(name);
+        return isIncluded && !_excluded.Contains(name);
+    }
 
     private string NameOf(string name) => _names.GetValueOrDefault(name, name);
 }

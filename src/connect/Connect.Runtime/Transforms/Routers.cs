@@ -55,8 +55,11 @@ public sealed class TimestampRouter : Transform
         },
     ];
 
-    public override void Start(ConfigValues config) =>
-        (_topic, _time) = (config.GetString(TopicFormat), new TimeFormat(config.GetString(TimestampFormat)));
+    public override void Start(ConfigValues config)
+    {
+        _topic = config.GetString(TopicFormat);
+        _time = new TimeFormat(config.GetString(TimestampFormat));
+    }
 
     public override ConnectRecord Apply(ConnectRecord record)
     {

@@ -21,7 +21,8 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_name, _version) = (config.Find(Name), config.Find(Version) is null ? null : config.GetInt(Version));
+        _name = config.Find(Name);
+        _version = config.Find(Version) is null ? null : config.GetInt(Version);
         if (_name is null && _version is null)
         {
             throw new ConfigException("There is nothing to change. Set schema.name, schema.version or both.");
@@ -43,19 +44,19 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
             return record;
         }
 
-        var renamed = Derive(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
-        if (data is not Struct from)
+        var outputSchema = Derive(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
+        if (data is not Struct input)
         {
-            return With(record, renamed, data);
+            return With(record, outputSchema, data);
         }
 
-        var result = new Struct(renamed);
+        var result = new Struct(outputSchema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            result[schema.Fields[i].Name] = ValueOf(from, i);
+            result[schema.Fields[i].Name] = ValueOf(input, i);
         }
 
-        return With(record, renamed, result);
+        return With(record, outputSchema, result);
     }
 }
 
