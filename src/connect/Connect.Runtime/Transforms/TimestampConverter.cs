@@ -11,12 +11,15 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     private const string Precision = "unix.precision";
     private const string Purpose = "converting a time";
 
+    /// <summary>Stands for nanoseconds, which are shorter than a tick.</summary>
+    private const long NanosecondUnit = 0;
+
     private static readonly Dictionary<string, long> TicksOf = new(StringComparer.OrdinalIgnoreCase)
     {
         ["seconds"] = TimeSpan.TicksPerSecond,
         ["milliseconds"] = TimeSpan.TicksPerMillisecond,
         ["microseconds"] = TimeSpan.TicksPerMicrosecond,
-        ["nanoseconds"] = 0,
+        ["nanoseconds"] = NanosecondUnit,
     };
 
     private string _field = "";
@@ -75,7 +78,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
         if (_field.Length == 0)
         {
-            return With(record, schema is null ? null : Derive(schema, TargetOf), Converted(schema, data));
+            var targetSchema = schema is null ? null : Derive(schema, TargetOf);
+            return With(record, targetSchema, Converted(schema, data));
         }
 
         if (schema is null)
@@ -85,25 +89,26 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var changed = Derive(
-            schema,
-            old =>
-                old with { Fields = [.. old.Fields.Select(field => field.Name == _field ? field with { Schema = TargetOf(field.Schema) } : field)] });
+        var outputSchema = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfSelected)] });
         if (data is null)
         {
-            return With(record, changed, null);
+            return With(record, outputSchema, null);
         }
 
-        var from = AsStruct(data, Purpose);
-        var result = new Struct(changed);
+        var input = AsStruct(data, Purpose);
+        var result = new Struct(outputSchema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            var name = schema.Fields[i].Name;
-            result[name] = name == _field ? ConvertField(schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
+            var field = schema.Fields[i];
+            var value = ValueOf(input, i);
+            result[field.Name] = field.Name == _field ? ConvertField(field.Schema, value) : value;
         }
 
-        return With(record, changed, result);
+        return With(record, outputSchema, result);
     }
+
+    private Field RetypeIfSelected(Field field) =>
+        field.Name == _field ? field with { Schema = TargetOf(field.Schema) } : field;
 
     private object? ConvertField(Schema? schema, object? value)
     {
@@ -119,8 +124,9 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     private Schema TargetOf(Schema old)
     {
-        if (old.Name is not (LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time)
-            && old is not { Type: SchemaType.String } and not { Type: SchemaType.Int64 })
+        var holdsTime = old.Name is LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time
+            || old.Type is SchemaType.String or SchemaType.Int64;
+        if (!holdsTime)
         {
             throw new DataException($"A value of the schema {old} holds no time. It has to be a string, an int64, a Date, a Time or a Timestamp.");
         }
@@ -141,9 +147,10 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     {
         try
         {
-            return DateTime.UnixEpoch.AddTicks(
-                (_ticksPerUnit == 0 ? number / TimeSpan.NanosecondsPerTick : checked(number * _ticksPerUnit))
-                / TimeSpan.TicksPerMillisecond * TimeSpan.TicksPerMillisecond);
+            var isNanoseconds = _ticksPerUnit == NanosecondUnit;
+            var ticks = isNanoseconds ? number / TimeSpan.NanosecondsPerTick : checked(number * _ticksPerUnit);
+            var milliseconds = ticks / TimeSpan.TicksPerMillisecond;
+            return DateTime.UnixEpoch.AddTicks(milliseconds * TimeSpan.TicksPerMillisecond);
         }
         catch (Exception e) when (e is OverflowException or ArgumentOutOfRangeException)
         {
@@ -152,16 +159,25 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>An int64 of nanoseconds ends in the year 2262. Later times are clamped to it, as in Java.</summary>
-    private static long NanosecondsOf(long ticks) => (long)Int128.Clamp((Int128)ticks * TimeSpan.NanosecondsPerTick, long.MinValue, long.MaxValue);
+    private long ToUnixTime(Int128 ticks)
+    {
+        var units = _ticksPerUnit == NanosecondUnit ? ticks * TimeSpan.NanosecondsPerTick : ticks / _ticksPerUnit;
+        return long.CreateSaturating(units);
+    }
+
+    private static bool FitsDate(WideTime time)
+    {
+        var days = time.Count(TimeSpan.TicksPerDay);
+        return time.IsInfinite || days == (int)days;
+    }
 
     /// <summary>Converts a time that no <see cref="DateTime"/> holds.</summary>
     private object Converted(WideTime time) => _target switch
     {
         "string" => throw new DataException($"A format writes only the years 1 to 9999, and not {time}. The transform Cast writes all."),
-        "unix" => long.CreateSaturating(_ticksPerUnit == 0 ? time.Ticks * TimeSpan.NanosecondsPerTick : time.Ticks / _ticksPerUnit),
-        "date" => time.Count(TimeSpan.TicksPerDay) is var days && (time.IsInfinite || days == (int)days)
-            ? time.ToDate()
-            : throw new DataException($"{time} is too far away for a Date. The type Timestamp holds it."),
+        "unix" => ToUnixTime(time.Ticks),
+        "date" when FitsDate(time) => time.ToDate(),
+        "date" => throw new DataException($"{time} is too far away for a Date. The type Timestamp holds it."),
         "time" => TimeOnly.FromDateTime(time.Folded),
         _ => time.ToTimestamp(),
     };
@@ -185,14 +201,15 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             TimeOnly timeOfDay => DateTime.UnixEpoch.Add(timeOfDay.ToTimeSpan()),
             LogicalTypes.EndOfDay when schema?.Name == LogicalTypes.Time => DateTime.UnixEpoch.AddDays(1),
             long number => OfUnix(number),
-            string text => (_format ?? throw new DataException("A text is read with the setting 'format', which is missing.")).Parse(text),
+            string text when _format is not null => _format.Parse(text),
+            string => throw new DataException("A text is read with the setting 'format', which is missing."),
             _ => throw new DataException($"A {value.GetType().Name} cannot be read as a time."),
         };
         var ticks = (time - DateTime.UnixEpoch).Ticks;
         return _target switch
         {
             "string" => _format!.Format(time),
-            "unix" => _ticksPerUnit == 0 ? NanosecondsOf(ticks) : ticks / _ticksPerUnit,
+            "unix" => ToUnixTime(ticks),
             "date" => DateOnly.FromDateTime(time),
             "time" => TimeOnly.FromDateTime(time),
             _ => time,

@@ -32,17 +32,18 @@ internal sealed class TopicPattern(string pattern)
     /// <exception cref="ConfigException">The replacement is invalid.</exception>
     public Func<string, string> Replace(string replacement)
     {
-        var part = new RegularExpression(pattern, RegexDialect.Java);
+        var regex = new RegularExpression(pattern, RegexDialect.Java);
         try
         {
-            part.Expand(replacement, Match.Empty);
+            // A trial expansion reports an invalid replacement before the first record.
+            regex.Expand(replacement, Match.Empty);
         }
         catch (FormatException e)
         {
             throw new ConfigException("replacement", replacement, e.Message);
         }
 
-        return topic => InTime(topic, () => part.Replace(topic, match => part.Expand(replacement, match), count: 1));
+        return topic => InTime(topic, () => regex.Replace(topic, match => regex.Expand(replacement, match), count: 1));
     }
 
     private T InTime<T>(string topic, Func<T> match)

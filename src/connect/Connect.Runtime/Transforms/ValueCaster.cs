@@ -17,31 +17,7 @@ internal static class ValueCaster
 
         try
         {
-            return type switch
-            {
-                SchemaType.Int8 => value is string text
-                    ? sbyte.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
-                    : unchecked((sbyte)IntOf(value)),
-                SchemaType.Int16 => value is string text
-                    ? short.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
-                    : unchecked((short)IntOf(value)),
-                SchemaType.Int32 =>
-                    value is string text ? int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : IntOf(value),
-                SchemaType.Int64 => LongOf(value),
-                SchemaType.Float32 =>
-                    value is string text ? float.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : (float)DoubleOf(value),
-                SchemaType.Float64 => DoubleOf(value),
-                SchemaType.Boolean => value switch
-                {
-                    bool flag => flag,
-                    string text => text.Equals("true", StringComparison.OrdinalIgnoreCase),
-                    _ => LongOf(value) != 0
-                },
-                SchemaType.String => value is Struct or IReadOnlyList<object?> or IReadOnlyDictionary<object, object?>
-                    ? throw new DataException($"A {value.GetType().Name} cannot be cast to a text.")
-                    : JavaText.Of(value),
-                _ => throw new DataException($"A value cannot be cast to {type}."),
-            };
+            return value is string text ? ParseText(type, text) : ConvertValue(type, value);
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
@@ -49,17 +25,46 @@ internal static class ValueCaster
         }
     }
 
+    private static object ParseText(SchemaType type, string text) => type switch
+    {
+        SchemaType.Int8 => sbyte.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        SchemaType.Int16 => short.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        SchemaType.Int32 => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        SchemaType.Int64 => long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        SchemaType.Float32 => float.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture),
+        SchemaType.Float64 => double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture),
+        SchemaType.Boolean => text.Equals("true", StringComparison.OrdinalIgnoreCase),
+        SchemaType.String => text,
+        _ => throw new DataException($"A value cannot be cast to {type}."),
+    };
+
+    private static object ConvertValue(SchemaType type, object value) => type switch
+    {
+        SchemaType.Int8 => unchecked((sbyte)IntOf(value)),
+        SchemaType.Int16 => unchecked((short)IntOf(value)),
+        SchemaType.Int32 => IntOf(value),
+        SchemaType.Int64 => LongOf(value),
+        SchemaType.Float32 => (float)DoubleOf(value),
+        SchemaType.Float64 => DoubleOf(value),
+        SchemaType.Boolean => LongOf(value) != 0,
+        SchemaType.String when value is Struct or IReadOnlyList<object?> or IReadOnlyDictionary<object, object?> =>
+            throw new DataException($"A {value.GetType().Name} cannot be cast to a text."),
+        SchemaType.String => JavaText.Of(value),
+        _ => throw new DataException($"A value cannot be cast to {type}."),
+    };
+
     /// <summary>Floating-point numbers saturate at the limits of int; integers lose their high bits.</summary>
-    private static int IntOf(object value) =>
-        value is float or double ? (int)Math.Clamp(LongOf(value), int.MinValue, int.MaxValue) : unchecked((int)LongOf(value));
+    private static int IntOf(object value) => value switch
+    {
+        float or double => int.CreateSaturating(LongOf(value)),
+        _ => unchecked((int)LongOf(value)),
+    };
 
     private static long LongOf(object value) => value switch
     {
         bool flag => flag ? 1 : 0,
-        string text => long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         float or double => long.CreateSaturating(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
-        BigDecimal number => unchecked(
-            (long)(ulong)((number.Scale > 0 ? number.Unscaled / BigInteger.Pow(10, number.Scale) : number.WithScale(0).Unscaled) & ulong.MaxValue)),
+        BigDecimal number => unchecked((long)(ulong)(GetIntegerPart(number) & ulong.MaxValue)),
         DateTime time => LogicalValues.MillisecondsOf(time),
         DateOnly date => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => time.Ticks / TimeSpan.TicksPerMillisecond,
@@ -67,9 +72,11 @@ internal static class ValueCaster
         _ => throw new DataException($"A {value.GetType().Name} cannot be cast to a number."),
     };
 
+    private static BigInteger GetIntegerPart(BigDecimal number) =>
+        number.Scale > 0 ? number.Unscaled / BigInteger.Pow(10, number.Scale) : number.WithScale(0).Unscaled;
+
     private static double DoubleOf(object value) => value switch
     {
-        string text => double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture),
         float or double => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         BigDecimal number => double.Parse(number.ToString(), CultureInfo.InvariantCulture),
         _ => LongOf(value),

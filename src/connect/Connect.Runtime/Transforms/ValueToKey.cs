@@ -34,17 +34,20 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
             return record with { KeySchema = null, Key = _fields.ToDictionary(field => (object)field, map.GetValueOrDefault) };
         }
 
-        var from = AsStruct(record.Value, Purpose);
-        var key = new Struct(
-            Derive(
-                schema,
-                old => Schema.OfStruct(
-                    null, [.. _fields.Select(field => old.FieldOf(field) ?? throw new DataException($"The value has no field '{field}'."))])));
+        var value = AsStruct(record.Value, Purpose);
+        var key = new Struct(Derive(schema, CreateKeySchema));
         foreach (var field in _fields)
         {
-            key[field] = ValueOf(from, schema.IndexOf(field));
+            key[field] = ValueOf(value, schema.IndexOf(field));
         }
 
         return record with { KeySchema = key.Schema, Key = key };
+    }
+
+    private Schema CreateKeySchema(Schema valueSchema)
+    {
+        var keyFields = _fields.Select(
+            field => valueSchema.FieldOf(field) ?? throw new DataException($"The value has no field '{field}'."));
+        return Schema.OfStruct(null, [.. keyFields]);
     }
 }

@@ -63,14 +63,23 @@ public static class ConnectMetrics
     private static readonly Counter<long> LostLetters =
         Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
 
-    internal static void CountJob(JobId job, int change) => (job.Task is null ? Connectors : Tasks).Add(change, Of(job.Connector, null));
+    internal static void CountJob(JobId job, int change)
+    {
+        var counter = job.Task is null ? Connectors : Tasks;
+        counter.Add(change, Of(job.Connector, null));
+    }
 
-    internal static void CountStartAttempt(JobId job) => (job.Task is null ? ConnectorStarts : TaskStarts).Attempts.Add(1, Of(job.Connector, null));
+    internal static void CountStartAttempt(JobId job)
+    {
+        var starts = job.Task is null ? ConnectorStarts : TaskStarts;
+        starts.Attempts.Add(1, Of(job.Connector, null));
+    }
 
     internal static void CountStartResult(JobId job, bool hasFailed)
     {
         var starts = job.Task is null ? ConnectorStarts : TaskStarts;
-        (hasFailed ? starts.Failures : starts.Successes).Add(1, Of(job.Connector, null));
+        var counter = hasFailed ? starts.Failures : starts.Successes;
+        counter.Add(1, Of(job.Connector, null));
     }
 
     internal static void RecordPoll(TaskSetup task, int records, TimeSpan took)
@@ -118,10 +127,10 @@ public static class ConnectMetrics
 
     internal static void CountLostLetter(TaskSetup task) => LostLetters.Add(1, Of(task.Connector, task.Index));
 
-    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) StartsOf(string what) => (
-        Meter.CreateCounter<long>($"{Worker}{what}-startup-attempts-total", "{start}", $"Starts of a {what}."),
-        Meter.CreateCounter<long>($"{Worker}{what}-startup-success-total", "{start}", $"Starts of a {what} that succeeded."),
-        Meter.CreateCounter<long>($"{Worker}{what}-startup-failure-total", "{start}", $"Starts of a {what} that failed."));
+    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) StartsOf(string jobKind) => (
+        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
+        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
+        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
 
     private static TagList Of(string connector, int? task)
     {

@@ -72,7 +72,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         started();
         while (true)
         {
-            await await Task.WhenAny(_newTasks.WaitAsync(stopping), _failed.Task);
+            var requestOrFailure = await Task.WhenAny(_newTasks.WaitAsync(stopping), _failed.Task);
+            await requestOrFailure;
             await DivideAsync(stopping);
         }
     }
@@ -118,18 +119,28 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     private async Task DivideAsync(CancellationToken stopping)
     {
         var common = ConnectorSettings.Common.Parse(_settings);
-        var max = common.GetInt(ConnectorSettings.MaxTasks);
+        var maxTasks = common.GetInt(ConnectorSettings.MaxTasks);
         IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks = [];
-        await CallAsync(async () => tasks = [.. (await _connector.DivideAsync(max, stopping)).Select(WithoutSecrets)]);
-        if (tasks.Count > max && common.GetBoolean(ConnectorSettings.EnforceMax))
+        await CallAsync(async () =>
         {
-            throw new ConnectException($"The connector {_config.Name} has made {tasks.Count} tasks, and {ConnectorSettings.MaxTasks} allows {max}.");
+            var taskSettings = await _connector.DivideAsync(maxTasks, stopping);
+            tasks = [.. taskSettings.Select(WithoutSecrets)];
+        });
+        if (tasks.Count > maxTasks && common.GetBoolean(ConnectorSettings.EnforceMax))
+        {
+            throw new ConnectException($"The connector {_config.Name} has made {tasks.Count} tasks, and {ConnectorSettings.MaxTasks} allows {maxTasks}.");
         }
 
-        var now = _store.Connectors.GetValueOrDefault(_config.Name);
-        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts them. If there are newer settings,
-        // leave that to the next run.
-        if (now?.Version == _config.Version && (now.TasksVersion < now.Version || !AreEqual(now.Tasks, tasks)))
+        var stored = _store.Connectors.GetValueOrDefault(_config.Name);
+        if (stored is null || stored.Version != _config.Version)
+        {
+            // The connector is deleted, or has newer settings whose own run writes the tasks.
+            return;
+        }
+
+        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts them.
+        var haveSettingsChanged = stored.TasksVersion < stored.Version;
+        if (haveSettingsChanged || !AreEqual(stored.Tasks, tasks))
         {
             await _store.WriteConfigsAsync(ConfigReplay.Tasks(_config.Name, tasks), stopping);
             await FenceAsync(stopping);
@@ -142,11 +153,17 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     /// <summary>
     /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not the secrets.
     /// </summary>
-    private Dictionary<string, string?> WithoutSecrets(IReadOnlyDictionary<string, string?> task) =>
-        task.ToDictionary(
-            pair => pair.Key, pair => _settings.TryGetValue(pair.Key, out var resolved) && resolved == pair.Value
-                ? _config.Settings[pair.Key]
-                : pair.Value);
+    private Dictionary<string, string?> WithoutSecrets(IReadOnlyDictionary<string, string?> task)
+    {
+        var result = new Dictionary<string, string?>();
+        foreach (var (name, value) in task)
+        {
+            var isCopied = _settings.TryGetValue(name, out var resolved) && resolved == value;
+            result.Add(name, isCopied ? _config.Settings[name] : value);
+        }
+
+        return result;
+    }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} does not end within {Grace}: the worker goes on without it")]
     private static partial void DoesNotEnd(ILogger log, string connector, TimeSpan grace);
@@ -159,9 +176,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     private static bool AreEqual(
         ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
-        old.Length == tasks.Count
-            && old.Zip(tasks)
-                .All(
-                    pair => pair.First.Count == pair.Second.Count
-                        && pair.First.All(entry => pair.Second.TryGetValue(entry.Key, out var value) && value == entry.Value));
+        old.Length == tasks.Count && old.Zip(tasks).All(pair => AreSettingsEqual(pair.First, pair.Second));
+
+    private static bool AreSettingsEqual(
+        ImmutableSortedDictionary<string, string?> left, IReadOnlyDictionary<string, string?> right) =>
+        left.Count == right.Count && left.All(entry => right.TryGetValue(entry.Key, out var value) && value == entry.Value);
 }

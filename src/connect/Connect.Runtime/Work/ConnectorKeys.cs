@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 /// <remarks>They are warnings, and not errors: Kafka's worker accepts them, and so do released versions.</remarks>
 public static class ConnectorKeys
 {
-    /// <summary>Of the note in a connector's status.</summary>
+    /// <summary>The subject of the note in a connector's status.</summary>
     internal const string Subject = "ignored settings";
 
     /// <summary>Bounds the status, and the time to find the nearest keys.</summary>
@@ -35,60 +35,97 @@ public static class ConnectorKeys
     ];
 
     /// <summary>A warning for each member beside <c>config</c> that a request to create a connector does not have.</summary>
-    public static IEnumerable<ConfigProblem> CheckRequest(JsonElement request) =>
-        request.EnumerateObject().Select(member => member.Name).Except(OfRequest).Take(MaxWarnings).Select(name => new ConfigProblem(
-            KnownKeys.Shown(name),
-            $"{KnownKeys.Describe(name, Spelling.FindMistyped(name, OfRequest), "member")} A connector's settings stand within 'config'."));
+    public static IEnumerable<ConfigProblem> CheckRequest(JsonElement request)
+    {
+        var unknownMembers = request.EnumerateObject().Select(member => member.Name).Except(OfRequest);
+        return unknownMembers.Take(MaxWarnings).Select(CreateMemberWarning);
+    }
 
     /// <summary>The warnings, each with its key. They include the worker's keys for a converter that the connector takes from it.</summary>
     internal static IReadOnlyList<ConfigProblem> Check(
         Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
     {
         var known = KeysOf(connector, settings, plugins, worker);
-        var inherited = worker.Keys.Where(key => Converters.Any(
-            converter => settings.GetValueOrDefault(converter.Name) is null && key.StartsWith($"{converter.Name}.", StringComparison.Ordinal)));
-        var unknown = settings.Keys.Union(inherited).Where(key => !known.Has(key)).Order(StringComparer.Ordinal).ToList();
-        List<ConfigProblem> warnings = [.. unknown.Take(MaxWarnings).Select(key => new ConfigProblem(KnownKeys.Shown(key), Describe(key)))];
+        var inheritedConverters = Converters.Where(converter => settings.GetValueOrDefault(converter.Name) is null);
+        var inheritedKeys = worker.Keys.Where(
+            key => inheritedConverters.Any(converter => key.StartsWith($"{converter.Name}.", StringComparison.Ordinal)));
+        var unknown = settings.Keys.Union(inheritedKeys).Where(key => !known.Has(key)).Order(StringComparer.Ordinal).ToList();
+        var warnings = unknown
+            .Take(MaxWarnings)
+            .Select(key => new ConfigProblem(KnownKeys.Shown(key), DescribeUnknownKey(key, known, settings)))
+            .ToList();
         if (unknown.Count > MaxWarnings)
         {
             warnings.Add(new ConfigProblem("", $"{unknown.Count - MaxWarnings} more settings have no effect."));
         }
 
         return warnings;
+    }
 
-        string Describe(string key) => !settings.ContainsKey(key) ? $"In the worker's settings: {known.Check(key)}"
-            : key.Split('.') is [ConnectorSettings.Transforms or ConnectorSettings.Predicates, _, _, ..] path
-                && !settings.ListOf(path[0]).Any(alias => key.StartsWith($"{path[0]}.{alias}.", StringComparison.Ordinal))
-                ? $"{known.Check(key)} '{path[0]}' does not list '{KnownKeys.Shown(path[1])}'."
-            : known.Check(key)!;
+    private static ConfigProblem CreateMemberWarning(string name)
+    {
+        var description = KnownKeys.Describe(name, Spelling.FindMistyped(name, OfRequest), "member");
+        return new ConfigProblem(KnownKeys.Shown(name), $"{description} A connector's settings stand within 'config'.");
+    }
+
+    private static string DescribeUnknownKey(string key, KnownKeys known, IReadOnlyDictionary<string, string?> settings)
+    {
+        var warning = known.Check(key)!;
+        if (!settings.ContainsKey(key))
+        {
+            return $"In the worker's settings: {warning}";
+        }
+
+        // The key of a transform or predicate has the form LIST.ALIAS.SETTING.
+        if (key.Split('.') is [var list, var alias, _, ..] && list is ConnectorSettings.Transforms or ConnectorSettings.Predicates)
+        {
+            var isListed = settings.ListOf(list).Any(listed => key.StartsWith($"{list}.{listed}.", StringComparison.Ordinal));
+            if (!isListed)
+            {
+                return $"{warning} '{list}' does not list '{KnownKeys.Shown(alias)}'.";
+            }
+        }
+
+        return warning;
     }
 
     private static KnownKeys KeysOf(
         Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
     {
         var isSink = connector is SinkConnector;
+        var runnerKeys = isSink ? RunnerSettings.Sink : RunnerSettings.Source;
+        var otherRunnerKeys = isSink ? RunnerSettings.Source : RunnerSettings.Sink;
         List<string> names =
         [
-            .. connector.Config.Concat(ConnectorSettings.Common).Concat(isSink ? RunnerSettings.Sink : RunnerSettings.Source).Select(key => key.Name),
+            .. connector.Config.Concat(ConnectorSettings.Common).Concat(runnerKeys).Select(key => key.Name),
             .. connector.OtherKeys,
             .. OfJava,
             MirroredConnectors.Token,
             .. ClientKeys.Under(ClientSettings.ProducerPrefix, ClientSettings.ProducerKeys),
-            .. isSink ? ClientKeys.Under(ClientSettings.ConsumerPrefix, ClientSettings.ConsumerKeys) : TopicCreation.KeysOf(settings),
         ];
-        foreach (var (name, kind, otherwise) in Converters)
+        if (isSink)
         {
-            var (type, own) = RecordConverters.Find(name, otherwise, settings, worker);
-            names.AddRange(ClientKeys.Under($"{name}.", KeysOfPlugin(plugins, kind, type, own)));
+            names.AddRange(ClientKeys.Under(ClientSettings.ConsumerPrefix, ClientSettings.ConsumerKeys));
+        }
+        else
+        {
+            names.AddRange(TopicCreation.KeysOf(settings));
+        }
+
+        foreach (var (name, kind, defaultClass) in Converters)
+        {
+            var (type, converterSettings) = RecordConverters.Find(name, defaultClass, settings, worker);
+            names.AddRange(ClientKeys.Under($"{name}.", KeysOfPlugin(plugins, kind, type, converterSettings)));
         }
 
         foreach (var (list, kind, keys) in Steps)
         {
             foreach (var prefix in settings.ListOf(list).Select(alias => $"{list}.{alias}."))
             {
-                var own = settings.Under(prefix);
-                var type = own.GetValueOrDefault(TransformChain.Type);
-                names.AddRange(ClientKeys.Under(prefix, [.. keys, .. type is null ? [] : KeysOfPlugin(plugins, kind, type, own)]));
+                var stepSettings = settings.Under(prefix);
+                var type = stepSettings.GetValueOrDefault(TransformChain.Type);
+                var pluginKeys = type is null ? [] : KeysOfPlugin(plugins, kind, type, stepSettings);
+                names.AddRange(ClientKeys.Under(prefix, [.. keys, .. pluginKeys]));
             }
         }
 
@@ -97,7 +134,7 @@ public static class ConnectorKeys
         {
             WithoutEffect = new(
             [
-                .. (isSink ? RunnerSettings.Source : RunnerSettings.Sink).Select(key => key.Name),
+                .. otherRunnerKeys.Select(key => key.Name),
                 .. clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
                 .. Converters.SelectMany(converter => ClientKeys.Under($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
             ]),
@@ -105,13 +142,17 @@ public static class ConnectorKeys
     }
 
     /// <summary>Any key counts as known for a plug-in that is missing or broken. That is an error already.</summary>
-    private static IEnumerable<string> KeysOfPlugin(PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> own)
+    private static IEnumerable<string> KeysOfPlugin(PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
     {
         try
         {
-            return plugins.Find(kind, type, own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin)) is { } plugin
-                ? Validation.ConfigOf(plugin).Select(key => key.Name).Append(ConnectorSettings.VersionOfPlugin)
-                : ["*"];
+            var version = pluginSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin);
+            if (plugins.Find(kind, type, version) is not { } plugin)
+            {
+                return ["*"];
+            }
+
+            return Validation.ConfigOf(plugin).Select(key => key.Name).Append(ConnectorSettings.VersionOfPlugin);
         }
         catch (ConfigException)
         {

@@ -5,7 +5,7 @@ namespace Milena.Connect.Runtime;
 internal sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFailed);
 
 /// <summary>Tracks what holds up this worker's jobs, and shows the oldest lasting failure of each job in its status.</summary>
-/// <remarks>Kafka has no state for this: a task whose database is away stays RUNNING. So the status gets a member beside its state.</remarks>
+/// <remarks>Kafka has no state for this: a task whose database is unreachable stays RUNNING. So the status gets an additional member.</remarks>
 internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider time)
 {
     /// <summary>A failure that passes sooner is not shown: one failed call is normal.</summary>
@@ -38,13 +38,23 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
         }
 
         reason = publisher.Secrets.Of(job).Hide(reason);
-        reason = reason.Length > MaxReason ? reason[..MaxReason] : reason;
+        if (reason.Length > MaxReason)
+        {
+            reason = reason[..MaxReason];
+        }
+
         lock (_lock)
         {
-            var failures = _jobs.TryGetValue(job, out var known) ? known : _jobs[job] = [];
+            if (!_jobs.TryGetValue(job, out var failures))
+            {
+                failures = [];
+                _jobs[job] = failures;
+            }
+
             if (!failures.TryGetValue(subject, out var failure))
             {
-                failures[subject] = failure = new TrackedFailure(time.GetUtcNow());
+                failure = new TrackedFailure(time.GetUtcNow());
+                failures[subject] = failure;
                 failure.Timer = time.CreateTimer(_ => Lasts(job, failure), null, timeout ?? Brief, Timeout.InfiniteTimeSpan);
             }
 
@@ -61,7 +71,12 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     {
         lock (_lock)
         {
-            foreach (var subject in _jobs.GetValueOrDefault(job)?.Keys.Where(subject => subject != Restarts).ToList() ?? [])
+            if (!_jobs.TryGetValue(job, out var failures))
+            {
+                return;
+            }
+
+            foreach (var subject in failures.Keys.Where(subject => subject != Restarts).ToList())
             {
                 End(job, subject);
                 publisher.SetNote(job, subject, null);
@@ -93,7 +108,7 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     {
         lock (_lock)
         {
-            if (_jobs.GetValueOrDefault(job)?.ContainsValue(failure) == true)
+            if (_jobs.TryGetValue(job, out var failures) && failures.ContainsValue(failure))
             {
                 failure.IsShown = true;
                 Show(job);
@@ -101,13 +116,20 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
         }
     }
 
-    /// <summary>A failure of the job's present run says more than the one that ended the run before, or than a call that hangs.</summary>
     private void Show(JobId job)
     {
-        var shown = _jobs.GetValueOrDefault(job)?.Where(pair => pair.Value.IsShown).OrderBy(pair => pair.Value.Since).ToList() ?? [];
-        var reported = shown.OrderBy(pair => pair.Key is Restarts or Hangs).FirstOrDefault();
-        publisher.SetRetrying(
-            job, reported.Value is null ? null : new Retrying(shown[0].Value.Since, reported.Value.Reason, reported.Key == Restarts));
+        var failures = _jobs.GetValueOrDefault(job) ?? [];
+        var oldestFirst = failures.Where(pair => pair.Value.IsShown).OrderBy(pair => pair.Value.Since).ToList();
+        if (oldestFirst.Count == 0)
+        {
+            publisher.SetRetrying(job, null);
+            return;
+        }
+
+        // Restarts and hanging calls sort last, because any other failure of the current run is more informative.
+        var (subject, failure) = oldestFirst.OrderBy(pair => pair.Key is Restarts or Hangs).First();
+        var since = oldestFirst[0].Value.Since;
+        publisher.SetRetrying(job, new Retrying(since, failure.Reason, HasFailed: subject == Restarts));
     }
 
     private sealed class TrackedFailure(DateTimeOffset since)

@@ -31,61 +31,13 @@ internal sealed partial class JobActor : ReceiveActor
         _drops = drops;
         _options = options;
         _logger = new RedactingLogger(logger, text => publisher.Secrets.Of(id).Hide(text));
-        Receive<JobSpec>(order =>
-        {
-            var isNew = _order?.Version != order.Version;
-            _order = order;
-            if (isNew)
-            {
-                StartOver();
-            }
-            else if (_run is { Job: { } job } run)
-            {
-                job.IsPaused = order.IsPaused;
-                Show(run, run.HasStarted);
-            }
-        });
-        Receive<Restart>(restart =>
-        {
-            if (!restart.OnlyFailed || _run is null)
-            {
-                _publisher.Set(_id, PluginStatus.Restarting);
-                StartOver();
-            }
-        });
-        Receive<Started>(started =>
-        {
-            // The pause state may have changed since the run was created.
-            started.Run.Job!.IsPaused = _order!.IsPaused;
-            ConnectMetrics.CountStartResult(_id, hasFailed: false);
-            Show(started.Run, hasStarted: true);
-            if (_failures > 0)
-            {
-                _probation?.Cancel();
-                _probation = Context.System.Scheduler.ScheduleTellOnceCancelable(Probation, Self, new Proven(started.Run), Self);
-            }
-        });
-        Receive<Proven>(proven =>
-        {
-            if (proven.Run == _run)
-            {
-                _problems.Set(_id, FailureTracker.Restarts, null);
-            }
-        });
-        Receive<Ended>(ended => End(ended));
+        Receive<JobSpec>(OnJobSpec);
+        Receive<Restart>(OnRestartRequested);
+        Receive<Started>(OnRunStarted);
+        Receive<Proven>(OnProbationPassed);
+        Receive<Ended>(End);
         Receive<Retry>(_ => Renew());
-        Receive<Finish>(_ =>
-        {
-            _isEnding = true;
-            if (_run is null)
-            {
-                Context.Stop(Self);
-            }
-            else
-            {
-                Stop(_run);
-            }
-        });
+        Receive<Finish>(_ => FinishJob());
     }
 
     protected override void PreStart()
@@ -105,6 +57,64 @@ internal sealed partial class JobActor : ReceiveActor
         if (_run is { } run)
         {
             Stop(run);
+        }
+    }
+
+    private void OnJobSpec(JobSpec spec)
+    {
+        var isNewVersion = _order?.Version != spec.Version;
+        _order = spec;
+        if (isNewVersion)
+        {
+            StartOver();
+        }
+        else if (_run is { Job: { } job } run)
+        {
+            job.IsPaused = spec.IsPaused;
+            Show(run, run.HasStarted);
+        }
+    }
+
+    private void OnRestartRequested(Restart restart)
+    {
+        if (!restart.OnlyFailed || _run is null)
+        {
+            _publisher.Set(_id, PluginStatus.Restarting);
+            StartOver();
+        }
+    }
+
+    private void OnRunStarted(Started started)
+    {
+        // The pause state may have changed since the run was created.
+        started.Run.Job!.IsPaused = _order!.IsPaused;
+        ConnectMetrics.CountStartResult(_id, hasFailed: false);
+        Show(started.Run, hasStarted: true);
+        if (_failures > 0)
+        {
+            _probation?.Cancel();
+            _probation = Context.System.Scheduler.ScheduleTellOnceCancelable(Probation, Self, new Proven(started.Run), Self);
+        }
+    }
+
+    private void OnProbationPassed(Proven proven)
+    {
+        if (proven.Run == _run)
+        {
+            _problems.Set(_id, FailureTracker.Restarts, null);
+        }
+    }
+
+    private void FinishJob()
+    {
+        _isEnding = true;
+        if (_run is null)
+        {
+            Context.Stop(Self);
+        }
+        else
+        {
+            Stop(_run);
         }
     }
 
@@ -134,7 +144,7 @@ internal sealed partial class JobActor : ReceiveActor
             return;
         }
 
-        if (_isEnding || _order is not { } order)
+        if (_isEnding || _order is not { } spec)
         {
             return;
         }
@@ -143,10 +153,10 @@ internal sealed partial class JobActor : ReceiveActor
         var self = Self;
         _run = run;
         ConnectMetrics.CountStartAttempt(_id);
-        _ = RunAsync(order, run, self);
+        _ = RunAsync(spec, run, self);
     }
 
-    private static async Task RunAsync(JobSpec order, Run run, IActorRef self)
+    private static async Task RunAsync(JobSpec spec, Run run, IActorRef self)
     {
         Exception? failure = null;
         try
@@ -154,8 +164,8 @@ internal sealed partial class JobActor : ReceiveActor
             // Not on the actor's thread: a plug-in may block.
             await ServiceThreads.Run(async () =>
             {
-                await using var job = order.Create();
-                job.IsPaused = order.IsPaused;
+                await using var job = spec.Create();
+                job.IsPaused = spec.IsPaused;
                 run.Job = job;
                 await job.RunAsync(() => self.Tell(new Started(run)), run.Stopping.Token);
             });
@@ -177,7 +187,8 @@ internal sealed partial class JobActor : ReceiveActor
         run.HasStarted = hasStarted;
         if (hasStarted && run == _run && !run.IsReplaced)
         {
-            _publisher.Set(_id, _order!.IsPaused ? PluginStatus.Paused : PluginStatus.Running, version: run.Job?.Version);
+            var state = _order!.IsPaused ? PluginStatus.Paused : PluginStatus.Running;
+            _publisher.Set(_id, state, version: run.Job?.Version);
         }
     }
 
@@ -197,20 +208,28 @@ internal sealed partial class JobActor : ReceiveActor
         }
         else
         {
-            var cause = ended.Failure ?? new InvalidOperationException("It has ended by itself.");
-            if (!run.HasStarted)
-            {
-                ConnectMetrics.CountStartResult(_id, hasFailed: true);
-            }
-
-            var pause = TimeSpan.FromTicks((long)Math.Min(_options.MaxRestartPause.Ticks, _options.MinRestartPause.Ticks * Math.Pow(2, _failures++)));
-            Failed(_logger, cause, _id, pause);
-            _publisher.Set(_id, PluginStatus.Failed, cause.ToString(), run.Job?.Version);
-            var messages = cause.ToString().Split('\n').TakeWhile(line => !line.StartsWith("   at ", StringComparison.Ordinal));
-            _problems.Set(_id, FailureTracker.Restarts, string.Join('\n', messages));
-            _problems.EndRun(_id);
-            _retry = Context.System.Scheduler.ScheduleTellOnceCancelable(pause, Self, new Retry(), Self);
+            ReportFailureAndRetry(run, ended.Failure ?? new InvalidOperationException("It has ended by itself."));
         }
+    }
+
+    private void ReportFailureAndRetry(Run run, Exception cause)
+    {
+        if (!run.HasStarted)
+        {
+            ConnectMetrics.CountStartResult(_id, hasFailed: true);
+        }
+
+        var backoffTicks = _options.MinRestartPause.Ticks * Math.Pow(2, _failures);
+        var pause = TimeSpan.FromTicks((long)Math.Min(_options.MaxRestartPause.Ticks, backoffTicks));
+        _failures++;
+
+        Failed(_logger, cause, _id, pause);
+        var trace = cause.ToString();
+        _publisher.Set(_id, PluginStatus.Failed, trace, run.Job?.Version);
+        var linesBeforeFrames = trace.Split('\n').TakeWhile(line => !line.StartsWith("   at ", StringComparison.Ordinal));
+        _problems.Set(_id, FailureTracker.Restarts, string.Join('\n', linesBeforeFrames));
+        _problems.EndRun(_id);
+        _retry = Context.System.Scheduler.ScheduleTellOnceCancelable(pause, Self, new Retry(), Self);
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "{Job} has failed, and restarts in {Pause}")]

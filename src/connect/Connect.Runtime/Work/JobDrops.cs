@@ -41,7 +41,7 @@ internal sealed class JobDrops : IDisposable
         }
     }
 
-    /// <summary>Lets no record of a job count as recent, which ends its alert.</summary>
+    /// <summary>Resets a job's count of recent drops, which ends its alert.</summary>
     public void ClearRecent(JobId job)
     {
         lock (_lock)
@@ -81,7 +81,12 @@ internal sealed class JobDrops : IDisposable
             return;
         }
 
-        // Without recent drops, good records must not change the status.
-        _publisher.SetDropped(job, report.Total == 0 ? null : report with { RecentRead = report.Recent == 0 ? 0 : report.RecentRead });
+        if (report.Recent == 0)
+        {
+            // Without recent drops, good records must not change the status.
+            report = report with { RecentRead = 0 };
+        }
+
+        _publisher.SetDropped(job, report.Total == 0 ? null : report);
     }
 }

@@ -35,20 +35,30 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         Names.Where(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(entry => (LogLevel?)entry.Level).FirstOrDefault();
 
     /// <returns>The level, and when a user has set it for this logger; null where there is no such logger.</returns>
-    public (LogLevel Level, long? ModifiedMs)? Of(string logger) =>
-        _changed.TryGetValue(logger, out var changed) ? (changed.Level, changed.ModifiedMs)
-        : logger == Root || _loggers.ContainsKey(logger) ? (InForceFor(logger), null)
-        : null;
+    public (LogLevel Level, long? ModifiedMs)? Of(string logger)
+    {
+        if (_changed.TryGetValue(logger, out var userLevel))
+        {
+            return (userLevel.Level, userLevel.ModifiedMs);
+        }
+
+        if (logger == Root || _loggers.ContainsKey(logger))
+        {
+            return (InForceFor(logger), null);
+        }
+
+        return null;
+    }
 
     /// <returns>The loggers that have another level now.</returns>
     public IReadOnlyList<string> Set(string logger, LogLevel level)
     {
-        var before = Loggers.Append(logger).Distinct().ToDictionary(name => name, name => Of(name)?.Level);
+        var previousLevels = Loggers.Append(logger).Distinct().ToDictionary(name => name, name => Of(name)?.Level);
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var below in _changed.Keys.Where(name => IsBelow(name, logger)))
+        foreach (var descendant in _changed.Keys.Where(name => IsBelow(name, logger)))
         {
             // As in Kafka's worker, the newest request overrides the levels of all loggers below it.
-            _changed[below] = (level, now);
+            _changed[descendant] = (level, now);
         }
 
         _changed[logger] = (level, now);
@@ -57,7 +67,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
             adjustable.Least = InForceFor(adjustable.Name);
         }
 
-        return [.. before.Where(pair => Of(pair.Key)?.Level != pair.Value).Select(pair => pair.Key).Order(StringComparer.Ordinal)];
+        return [.. previousLevels.Where(pair => Of(pair.Key)?.Level != pair.Value).Select(pair => pair.Key).Order(StringComparer.Ordinal)];
     }
 
     public ILogger CreateLogger(string categoryName) =>
@@ -76,15 +86,29 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         return Names.Select(name => name.Level).First(level => level == LogLevel.None || logger.IsEnabled(level));
     }
 
-    private static bool IsBelow(string logger, string above) =>
-        above == Root || logger == above || logger.StartsWith($"{above}.", StringComparison.Ordinal) || (above == Kafkas && IsBelow(logger, Own));
+    private static bool IsBelow(string logger, string ancestor)
+    {
+        if (ancestor == Root || logger == ancestor || logger.StartsWith($"{ancestor}.", StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        return ancestor == Kafkas && IsBelow(logger, Own);
+    }
 
     /// <summary>The level set for this logger, or else for its nearest ancestor.</summary>
-    private LogLevel InForceFor(string logger) =>
-        _changed.Where(pair => IsBelow(logger, pair.Key))
-                .OrderByDescending(pair => pair.Key switch { Root => 0, Kafkas => Own.Length, var name => name.Length })
-                .Select(pair => (LogLevel?)pair.Value.Level).FirstOrDefault()
-            ?? _minLevel;
+    private LogLevel InForceFor(string logger) => _changed
+        .Where(pair => IsBelow(logger, pair.Key))
+        .OrderByDescending(pair => GetSpecificity(pair.Key))
+        .Select(pair => pair.Value.Level)
+        .FirstOrDefault(_minLevel);
+
+    private static int GetSpecificity(string logger) => logger switch
+    {
+        Root => 0,
+        Kafkas => Own.Length,
+        _ => logger.Length,
+    };
 
     private sealed class Adjustable(string name, ILogger lines) : ILogger
     {

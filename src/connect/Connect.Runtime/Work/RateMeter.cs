@@ -36,12 +36,23 @@ internal sealed class RateMeter(TimeProvider time)
         }
 
         var rate = Math.Round((total - _samples.Peek().Total) / span.TotalSeconds, 2);
-        if (_rate is null or 0 || (Math.Abs(rate - _rate.Value) > _rate * Tolerance && time.GetElapsedTime(_changedAt, now) >= MinHold))
+        if (ShouldUpdateRate(rate, now))
         {
             _rate = rate;
             _changedAt = now;
         }
 
         return _rate;
+    }
+
+    private bool ShouldUpdateRate(double measuredRate, long now)
+    {
+        if (_rate is not { } reportedRate || reportedRate == 0)
+        {
+            return true;
+        }
+
+        var exceedsTolerance = Math.Abs(measuredRate - reportedRate) > reportedRate * Tolerance;
+        return exceedsTolerance && time.GetElapsedTime(_changedAt, now) >= MinHold;
     }
 }

@@ -26,8 +26,9 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
     /// </returns>
     public bool Check(ConnectorConfig connector)
     {
-        if (connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) == ConnectorSettings.NoReload
-            || !connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true))
+        var reloads = connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) != ConnectorSettings.NoReload;
+        var hasReferences = connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true);
+        if (!reloads || !hasReferences)
         {
             return false;
         }
@@ -48,10 +49,12 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
         return hasChanged;
     }
 
-    private static string DigestOf(IReadOnlyDictionary<string, string?> settings) =>
-        Convert.ToHexString(
-            SHA256.HashData(
-                Encoding.UTF8.GetBytes(
-                    string.Join('\0',
-                        settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).Select(setting => $"{setting.Key}\0{setting.Value}")))));
+    private static string DigestOf(IReadOnlyDictionary<string, string?> settings)
+    {
+        var entries = settings
+            .OrderBy(setting => setting.Key, StringComparer.Ordinal)
+            .Select(setting => $"{setting.Key}\0{setting.Value}");
+        var bytes = Encoding.UTF8.GetBytes(string.Join('\0', entries));
+        return Convert.ToHexString(SHA256.HashData(bytes));
+    }
 }
