@@ -14,7 +14,11 @@ internal static class Slots
 
     public static int Of(JobId job, int count)
     {
+        // FNV-1a, because all workers must compute the same hash.
         var hash = job.Connector.Aggregate(Seed, (hash, letter) => (hash ^ letter) * Prime);
-        return (int)((hash + (uint)(job.Task + 1 ?? 0)) % (uint)count);
+
+        // The connector takes the first slot, and its tasks the following ones.
+        var position = job.Task is { } task ? task + 1 : 0;
+        return (int)((hash + (uint)position) % (uint)count);
     }
 }

@@ -12,10 +12,12 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
 
     private readonly ConcurrentDictionary<JobId, PluginStatus> _statuses = [];
 
-    /// <summary>Boxed, so that a tombstone which is posted during the write of an equal one is not taken for written.</summary>
+    /// <summary>
+    /// Boxed for reference equality: a tombstone that is posted while an equal one is being written must stay pending.
+    /// </summary>
     private readonly ConcurrentDictionary<string, StrongBox<KeyValuePair<string, byte[]?>>> _waiting = [];
 
-    private readonly ConcurrentDictionary<(string, string), bool> _topics = [];
+    private readonly ConcurrentDictionary<(string Connector, string Topic), bool> _topics = [];
     private readonly Lock _changing = new();
     private readonly SemaphoreSlim _writing = new(1);
     private readonly CancellationTokenSource _stopping = new();
@@ -38,18 +40,31 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     public void Set(JobId job, string state, string? trace = null, string? version = null)
     {
         trace = trace is null ? null : Secrets.Of(job).Hide(trace);
-        // Truncate the trace: the topic would refuse a record that is too large, and that would block later statuses.
-        var kept = trace?.Length > MaxTrace ? trace[..MaxTrace] : trace;
-        Change(job, old => old with { State = state, Trace = kept, Version = version ?? old.Version });
+        if (trace is { Length: > MaxTrace })
+        {
+            // The topic would refuse a record that is too large, and that would block later statuses.
+            trace = trace[..MaxTrace];
+        }
+
+        Change(job, old => old with { State = state, Trace = trace, Version = version ?? old.Version });
     }
 
     /// <param name="sentence">Null removes the note on that subject.</param>
     public void SetNote(JobId job, string subject, string? sentence)
     {
         sentence = sentence is null ? null : Secrets.Of(job).Hide(sentence);
-        if (_statuses.GetValueOrDefault(job)?.Notes.GetValueOrDefault(subject) != sentence)
+        if (_statuses.GetValueOrDefault(job)?.Notes.GetValueOrDefault(subject) == sentence)
         {
-            Change(job, old => old with { Notes = sentence is null ? old.Notes.Remove(subject) : old.Notes.SetItem(subject, sentence) });
+            return;
+        }
+
+        if (sentence is null)
+        {
+            Change(job, old => old with { Notes = old.Notes.Remove(subject) });
+        }
+        else
+        {
+            Change(job, old => old with { Notes = old.Notes.SetItem(subject, sentence) });
         }
     }
 
@@ -96,7 +111,7 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     /// <summary>Lets a connector's topics be noted again, after their list was reset or the connector was deleted.</summary>
     public void ForgetTopics(string connector)
     {
-        foreach (var key in _topics.Keys.Where(entry => entry.Item1 == connector))
+        foreach (var key in _topics.Keys.Where(entry => entry.Connector == connector))
         {
             _topics.TryRemove(key, out _);
         }
@@ -130,7 +145,9 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     {
         lock (_changing)
         {
-            var status = _statuses[job] = change(_statuses.GetValueOrDefault(job) ?? new PluginStatus(PluginStatus.Running, worker, null, null));
+            var previous = _statuses.GetValueOrDefault(job) ?? new PluginStatus(PluginStatus.Running, worker, null, null);
+            var status = change(previous);
+            _statuses[job] = status;
             Post(StatusReplay.Status(job.Connector, job.Task, status, _generation));
         }
     }

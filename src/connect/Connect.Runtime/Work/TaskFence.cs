@@ -20,20 +20,26 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
     public async Task FenceAsync(string connector, bool always, CancellationToken cancellation)
     {
         await store.CatchUpAsync(cancellation);
-        if (store.Connectors.GetValueOrDefault(connector) is not { } now || (now.FencedVersion >= now.TasksVersion && !always))
+        if (store.Connectors.GetValueOrDefault(connector) is not { } config)
         {
             return;
         }
 
-        // If one task replaces one task, it fences its predecessor itself.
-        var zombies = always ? Math.Max(now.FencedTasks, now.Tasks.Length) : now.FencedTasks == 1 && now.Tasks.Length == 1 ? 0 : now.FencedTasks;
-        if (zombies > 0)
+        var isFenced = config.FencedVersion >= config.TasksVersion;
+        if (isFenced && !always)
         {
-            (await client.Admin.FenceProducersAsync(Enumerable.Range(0, zombies).Select(task => IdOf(connector, task)), cancellation))
-                .ThrowIfFailed();
+            return;
         }
 
-        await store.WriteConfigsAsync([ConfigReplay.Fenced(connector, now.Tasks.Length, now.TasksVersion)], cancellation);
+        var zombieCount = CountTasksToFence(config, includeNewest: always);
+        if (zombieCount > 0)
+        {
+            var transactionalIds = Enumerable.Range(0, zombieCount).Select(task => IdOf(connector, task));
+            var result = await client.Admin.FenceProducersAsync(transactionalIds, cancellation);
+            result.ThrowIfFailed();
+        }
+
+        await store.WriteConfigsAsync([ConfigReplay.Fenced(connector, config.Tasks.Length, config.TasksVersion)], cancellation);
         // Check again: another worker may have written a newer task set and its fencing record before this write.
         await FenceAsync(connector, always: false, cancellation);
     }
@@ -44,10 +50,10 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
         while (true)
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            store.ConfigsChanged += Note;
+            store.ConfigsChanged += OnConfigsChanged;
             try
             {
-                if (store.Connectors.GetValueOrDefault(task.Connector) is not { } now || now.FencedVersion >= task.Version)
+                if (store.Connectors.GetValueOrDefault(task.Connector) is not { } config || config.FencedVersion >= task.Version)
                 {
                     return;
                 }
@@ -56,10 +62,10 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
             }
             finally
             {
-                store.ConfigsChanged -= Note;
+                store.ConfigsChanged -= OnConfigsChanged;
             }
 
-            void Note() => changed.TrySetResult();
+            void OnConfigsChanged() => changed.TrySetResult();
         }
     }
 
@@ -75,5 +81,17 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
         {
             throw new ConnectException($"The work of {task.Connector} has been reassigned: this task is replaced.");
         }
+    }
+
+    private static int CountTasksToFence(ConnectorConfig config, bool includeNewest)
+    {
+        if (includeNewest)
+        {
+            return Math.Max(config.FencedTasks, config.Tasks.Length);
+        }
+
+        // If one task replaces one task, it fences its predecessor itself.
+        var isSingleTask = config.FencedTasks == 1 && config.Tasks.Length == 1;
+        return isSingleTask ? 0 : config.FencedTasks;
     }
 }

@@ -16,6 +16,7 @@ internal sealed partial class Worker : IAsyncDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a worker that starts takes no work while it gets the cluster's packages.</summary>
     private static readonly TimeSpan WaitForPackages = TimeSpan.FromSeconds(30);
@@ -50,6 +51,8 @@ internal sealed partial class Worker : IAsyncDisposable
         _system = system;
         _options = options;
         _logger = logs.CreateLogger("Milena.Connect");
+
+        // Throws for an invalid setting, so that the worker fails at its start.
         _ = ExactlyOnce.IsEnabled(options.Settings);
         var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
         Store = new ConnectStore(client, options, _logger);
@@ -59,7 +62,7 @@ internal sealed partial class Worker : IAsyncDisposable
         _parts = new Lazy<WorkerDependencies>(() => new WorkerDependencies(
             client,
             schemas,
-            new PluginCatalog([.. options.Plugins], options.Hub is { } hub ? [.. options.PluginPath, hub.Folder] : options.PluginPath, _logger),
+            CreatePluginCatalog(),
             Store,
             options.Settings,
             providers.Resolve,
@@ -101,8 +104,15 @@ internal sealed partial class Worker : IAsyncDisposable
 
     /// <summary>Why the stored statuses may be out of date; null if they are not.</summary>
     /// <param name="sinkGroup">The group that a sink reads with.</param>
-    public string? FindUnconfirmed(string? sinkGroup = null) =>
-        _options.FindCoordinatorProblem(_options.Group) ?? (sinkGroup is null ? null : _options.FindCoordinatorProblem(sinkGroup));
+    public string? FindUnconfirmed(string? sinkGroup = null)
+    {
+        if (_options.FindCoordinatorProblem(_options.Group) is { } problem)
+        {
+            return problem;
+        }
+
+        return sinkGroup is null ? null : _options.FindCoordinatorProblem(sinkGroup);
+    }
 
     private bool IsStandalone => _options.OffsetFile is not null;
 
@@ -143,31 +153,46 @@ internal sealed partial class Worker : IAsyncDisposable
             await _actor.GracefulStop(_options.RequestTimeout);
         }
 
-        await (Packages?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (Packages is not null)
+        {
+            await Packages.DisposeAsync();
+        }
+
         _drops.Dispose();
         _rates.Dispose();
         await _publisher.DisposeAsync();
         await Store.DisposeAsync();
     }
 
+    private PluginCatalog CreatePluginCatalog()
+    {
+        var paths = _options.Hub is { } hub ? [.. _options.PluginPath, hub.Folder] : _options.PluginPath;
+        return new PluginCatalog([.. _options.Plugins], paths, _logger);
+    }
+
     private async Task EndWorkAsync()
     {
         await _stopping.CancelAsync();
         await _opening;
-        await (_member?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_member is not null)
+        {
+            await _member.DisposeAsync();
+        }
+
         if (IsStandalone && _actor is not null)
         {
             await RequestAsync(_actor, new WorkerActor.Release(OnlySlot));
         }
 
-        await _publisher.FlushAsync(TimeSpan.FromSeconds(5));
+        await _publisher.FlushAsync(FinalFlushTimeout);
     }
 
     private async Task OpenAsync()
     {
         if (Packages is { Ready.IsCompleted: false })
         {
-            await Task.WhenAny(Packages.Ready, _packagesOverdue ??= Task.Delay(WaitForPackages, _stopping.Token));
+            _packagesOverdue ??= Task.Delay(WaitForPackages, _stopping.Token);
+            await Task.WhenAny(Packages.Ready, _packagesOverdue);
         }
 
         while (!await Store.TryOpenAsync(_stopping.Token))
@@ -184,23 +209,31 @@ internal sealed partial class Worker : IAsyncDisposable
     private void OnFailure(Exception error, TimeSpan pause)
     {
         // Log a repeated error only at every power of two, because an error such as a missing permission lasts until it is fixed.
-        _failure = (error.Message, _failure.Reason == error.Message ? _failure.Times + 1 : 1);
+        var times = _failure.Reason == error.Message ? _failure.Times + 1 : 1;
+        _failure = (error.Message, times);
         if (BitOperations.IsPow2(_failure.Times))
         {
-            NotStarted(_logger, error is ClientException ? null : error, error.Message);
+            var unexpectedError = error is ClientException ? null : error;
+            NotStarted(_logger, unexpectedError, error.Message);
         }
     }
 
     private async Task JoinAsync()
     {
-        var slots = IsStandalone
-            ? OnlySlot.Length
-            : (await _client.Admin.DescribeTopicAsync(_options.OffsetTopic, cancellation: _stopping.Token)).Partitions.Count;
-        var actor = _actor = _system.ActorOf(Props.Create(() => new WorkerActor(Store, Parts, _publisher, _options, slots)));
+        var slotCount = OnlySlot.Length;
+        if (!IsStandalone)
+        {
+            var offsetTopic = await _client.Admin.DescribeTopicAsync(_options.OffsetTopic, cancellation: _stopping.Token);
+            slotCount = offsetTopic.Partitions.Count;
+        }
+
+        var actor = _system.ActorOf(Props.Create(() => new WorkerActor(Store, Parts, _publisher, _options, slotCount)));
+        _actor = actor;
         Store.ConfigsChanged += () => actor.Tell(new WorkerActor.Check());
         Store.RestartRequested += request => actor.Tell(request);
-        // Jobs may have failed for want of the package.
-        Packages?.Added += () => Store.Connectors.Keys.ToList().ForEach(name => actor.Tell(new RestartRequest(name, true, OnlyFailed: true)));
+
+        // Jobs may have failed because the package was missing.
+        Packages?.Added += () => RestartFailedJobs(actor);
         if (IsStandalone)
         {
             await RequestAsync(actor, new WorkerActor.Own(OnlySlot));
@@ -210,24 +243,32 @@ internal sealed partial class Worker : IAsyncDisposable
         _member = new SlotMember(
             _client,
             _options,
-            own => RequestAsync(actor, new WorkerActor.Own(own)),
-            async release =>
+            assignedSlots => RequestAsync(actor, new WorkerActor.Own(assignedSlots)),
+            async revokedSlots =>
             {
-                await RequestAsync(actor, new WorkerActor.Release(release));
+                await RequestAsync(actor, new WorkerActor.Release(revokedSlots));
                 await _publisher.FlushAsync(_options.SessionTimeout / 2);
             },
             _logger);
         _member.Start();
     }
 
+    private void RestartFailedJobs(IActorRef actor)
+    {
+        foreach (var name in Store.Connectors.Keys)
+        {
+            actor.Tell(new RestartRequest(name, IncludeTasks: true, OnlyFailed: true));
+        }
+    }
+
     /// <summary>Asks an actor that may have ended with its system, as on a node that the others have downed.</summary>
     private async Task RequestAsync(IActorRef actor, object request)
     {
-        var asked = actor.Ask<Done>(request);
-        var ended = _system.WhenTerminated;
-        if (await Task.WhenAny(asked, ended) == asked)
+        var response = actor.Ask<Done>(request);
+        var systemTermination = _system.WhenTerminated;
+        if (await Task.WhenAny(response, systemTermination) == response)
         {
-            await asked;
+            await response;
         }
         else
         {

@@ -19,7 +19,7 @@ internal sealed partial class WorkerActor : ReceiveActor
     private readonly ICancelable _looking;
 
     /// <summary>Requests that wait until no job runs in some slots.</summary>
-    private readonly List<(IActorRef Who, IReadOnlyCollection<int> Slots)> _releases = [];
+    private readonly List<(IActorRef ReplyTo, IReadOnlyCollection<int> Slots)> _releases = [];
 
     public WorkerActor(ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
     {
@@ -80,23 +80,19 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     private void Reconcile()
     {
-        var wanted = Wanted().ToDictionary(order => order.Id);
-        foreach (var (job, actor) in _jobs.Where(job => !wanted.ContainsKey(job.Key) && _ending.Add(job.Key)).ToList())
+        var assignedJobs = Wanted().ToDictionary(spec => spec.Id);
+        foreach (var (job, actor) in _jobs)
         {
-            actor.Tell(new JobActor.Finish());
+            if (!assignedJobs.ContainsKey(job) && !_ending.Contains(job))
+            {
+                _ending.Add(job);
+                actor.Tell(new JobActor.Finish());
+            }
         }
 
-        foreach (var order in wanted.Values.Where(order => !_ending.Contains(order.Id)))
+        foreach (var spec in assignedJobs.Values.Where(spec => !_ending.Contains(spec.Id)))
         {
-            if (!_jobs.TryGetValue(order.Id, out var actor))
-            {
-                _jobs[order.Id] = actor = Context.Watch(
-                    Context.ActorOf(
-                        Props.Create(() => new JobActor(
-                            order.Id, _publisher, _parts.Failures!, _parts.Drops!, _options, _parts.Logs.CreateLogger("Milena.Connect")))));
-            }
-
-            actor.Tell(order);
+            GetOrCreateJobActor(spec.Id).Tell(spec);
         }
 
         foreach (var connector in MyConnectors())
@@ -109,6 +105,20 @@ internal sealed partial class WorkerActor : ReceiveActor
         {
             ShowStopped(connector.Name);
         }
+    }
+
+    private IActorRef GetOrCreateJobActor(JobId job)
+    {
+        if (!_jobs.TryGetValue(job, out var actor))
+        {
+            var logger = _parts.Logs.CreateLogger("Milena.Connect");
+            var props = Props.Create(() => new JobActor(job, _publisher, _parts.Failures!, _parts.Drops!, _options, logger));
+            actor = Context.ActorOf(props);
+            Context.Watch(actor);
+            _jobs[job] = actor;
+        }
+
+        return actor;
     }
 
     private IEnumerable<JobSpec> Wanted()
@@ -149,19 +159,35 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     private void Restart(RestartRequest request)
     {
-        foreach (var (job, actor) in _jobs.Where(
-            job => job.Key.Connector == request.Connector
-                && (request.Task is { } task ? job.Key.Task == task : job.Key.Task is null || request.IncludeTasks)))
+        foreach (var (job, actor) in _jobs)
         {
-            actor.Tell(new JobActor.Restart(request.OnlyFailed));
+            if (IsRestartTarget(job, request))
+            {
+                actor.Tell(new JobActor.Restart(request.OnlyFailed));
+            }
         }
+    }
+
+    private static bool IsRestartTarget(JobId job, RestartRequest request)
+    {
+        if (job.Connector != request.Connector)
+        {
+            return false;
+        }
+
+        if (request.Task is { } task)
+        {
+            return job.Task == task;
+        }
+
+        return job.Task is null || request.IncludeTasks;
     }
 
     /// <summary>Updates the status of a job that this worker no longer runs.</summary>
     private void Leave(JobId job)
     {
         var connector = _store.Connectors.GetValueOrDefault(job.Connector);
-        if (connector is null || job.Task >= connector.Tasks.Length || (job.Task is not null && connector.Target == TargetState.Stopped))
+        if (connector is null || IsRemovedTask(job, connector))
         {
             _publisher.Forget(job);
         }
@@ -171,6 +197,9 @@ internal sealed partial class WorkerActor : ReceiveActor
         }
     }
 
+    private static bool IsRemovedTask(JobId job, ConnectorConfig connector) =>
+        job.Task is { } index && index >= connector.ListedTaskCount;
+
     private void ShowStopped(string connector)
     {
         var job = new JobId(connector, null);
@@ -179,15 +208,14 @@ internal sealed partial class WorkerActor : ReceiveActor
         var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped && _publisher.StateOf(job) is null or PluginStatus.Stopped;
         if (IsMine(job) && !_jobs.ContainsKey(job) && !isShown)
         {
-            var version = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
-                ? _parts.Plugins.FindConnector(name)?.Version
-                : null;
+            var className = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class);
+            var version = className is null ? null : _parts.Plugins.FindConnector(className)?.Version;
             _publisher.Set(job, PluginStatus.Stopped, version: version);
         }
 
         // Delete task statuses left by a worker that ended before it could delete them.
-        foreach (var task in _store.Statuses.TasksOf(connector).Select(index => new JobId(connector, index))
-            .Where(task => !_jobs.ContainsKey(task) && IsMine(task)))
+        var tasksWithStatus = _store.Statuses.TasksOf(connector).Select(index => new JobId(connector, index));
+        foreach (var task in tasksWithStatus.Where(task => !_jobs.ContainsKey(task) && IsMine(task)))
         {
             _publisher.Forget(task);
         }
@@ -195,12 +223,15 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     private void ConfirmReleases()
     {
-        foreach (var release in _releases.Where(release => !_jobs.Keys.Any(job => release.Slots.Contains(Slots.Of(job, _slotCount)))).ToList())
+        foreach (var release in _releases.FindAll(release => !HasJobsInSlots(release.Slots)))
         {
             _releases.Remove(release);
-            release.Who.Tell(Done.Instance);
+            release.ReplyTo.Tell(Done.Instance);
         }
     }
+
+    private bool HasJobsInSlots(IReadOnlyCollection<int> slots) =>
+        _jobs.Keys.Any(job => slots.Contains(Slots.Of(job, _slotCount)));
 
     [LoggerMessage(Level = LogLevel.Information, Message = "A secret of the connector {Connector} has changed: it restarts")]
     private static partial void HasNewSecret(ILogger log, string connector);

@@ -14,8 +14,18 @@ internal static class WorkerTimes
     /// <exception cref="ConfigException">The setting is not a number.</exception>
     public static TimeSpan FlushIntervalOf(IReadOnlyDictionary<string, string?> worker) => Read(worker, "offset.flush.interval.ms", 60_000);
 
-    private static TimeSpan Read(IReadOnlyDictionary<string, string?> worker, string name, int otherwiseMs) =>
-        worker.GetValueOrDefault(name) is not { } text ? TimeSpan.FromMilliseconds(otherwiseMs)
-            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) ? TimeSpan.FromMilliseconds(milliseconds)
-            : throw new ConfigException(name, text, "Not a number of type LONG");
+    private static TimeSpan Read(IReadOnlyDictionary<string, string?> worker, string name, int defaultMs)
+    {
+        if (worker.GetValueOrDefault(name) is not { } text)
+        {
+            return TimeSpan.FromMilliseconds(defaultMs);
+        }
+
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
+        {
+            throw new ConfigException(name, text, "Not a number of type LONG");
+        }
+
+        return TimeSpan.FromMilliseconds(milliseconds);
+    }
 }

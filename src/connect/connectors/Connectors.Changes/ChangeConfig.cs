@@ -45,7 +45,7 @@ internal static class ChangeConfig
         "topic.delimiter", "topic.transaction",
     ];
 
-    /// <summary>The starts of Debezium's settings for its schema history, its queue and its driver, which these connectors do not have.</summary>
+    /// <summary>The prefixes of Debezium's settings for its schema history, its queue and its driver, which these connectors do not have.</summary>
     private static readonly string[] Unneeded =
         ["schema.history.internal", "database.history", "database.allowPublicKeyRetrieval", "max.queue.size", "poll.interval.ms"];
 
@@ -98,9 +98,7 @@ internal static class ChangeConfig
         {
             Importance = ConfigImportance.High,
             Group = Records,
-            FindProblem = value => ((string)value).All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-')
-                ? null
-                : "Only letters, digits, dots, underscores and hyphens are allowed",
+            FindProblem = value => FindPrefixProblem((string)value),
         },
         new(OldPrefix, ConfigType.String, "The old name of topic.prefix.")
         {
@@ -174,15 +172,18 @@ internal static class ChangeConfig
     public static void ReportNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
     {
         var ignored = withoutEffect.Where(name => config.Settings.GetValueOrDefault(name) is not null).ToList();
-        context.ReportStatus("settings", ignored.Count == 0 ? null : $"These settings have no effect: {string.Join(", ", ignored)}.");
-        var isUnreadable = LogicalTypes.MayLoseSchemas(config.Settings)
-            && !(config.Settings.ContainsKey(Decimals) && config.Settings.ContainsKey(Times));
-        context.ReportStatus(
-            "types",
-            isUnreadable
-                ? $"JSON without a schema has decimals as Base64, and dates and times as numbers. {Decimals}=string and "
-                    + $"{Times}=isostring make them readable, which changes the form of the records."
-                : null);
+        var ignoredNote = ignored.Count == 0 ? null : $"These settings have no effect: {string.Join(", ", ignored)}.";
+        context.ReportStatus("settings", ignoredNote);
+
+        string? typesNote = null;
+        var hasChosenModes = config.Settings.ContainsKey(Decimals) && config.Settings.ContainsKey(Times);
+        if (LogicalTypes.MayLoseSchemas(config.Settings) && !hasChosenModes)
+        {
+            typesNote = $"JSON without a schema has decimals as Base64, and dates and times as numbers. {Decimals}=string and "
+                + $"{Times}=isostring make them readable, which changes the form of the records.";
+        }
+
+        context.ReportStatus("types", typesNote);
     }
 
     /// <param name="groupInclude">The setting that lists the schemas or databases to read.</param>
@@ -201,12 +202,13 @@ internal static class ChangeConfig
             }
         }
 
-        foreach (var name in config.Settings.Where(
-            setting => setting.Value is { Length: > 0 } and not ("none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy"))
-            .Select(setting => setting.Key)
-            .Where(name => !ColumnMasks.Has(name) && Missing.Any(missing => name.StartsWith(missing, StringComparison.Ordinal))))
+        foreach (var (name, value) in config.Settings)
         {
-            yield return Unsupported(name, " Transforms may do the same.");
+            var isDefault = value is null or "" or "none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy";
+            if (!isDefault && IsUnsupported(name))
+            {
+                yield return Unsupported(name, " Transforms may do the same.");
+            }
         }
     }
 
@@ -226,6 +228,15 @@ internal static class ChangeConfig
             Importance = name == TableInclude ? ConfigImportance.High : ConfigImportance.Medium,
             FindProblem = value => Patterns.FindProblem((string)value)
         };
+
+    private static bool IsUnsupported(string name) =>
+        !ColumnMasks.Has(name) && Missing.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static string? FindPrefixProblem(string prefix)
+    {
+        var isValid = prefix.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-');
+        return isValid ? null : "Only letters, digits, dots, underscores and hyphens are allowed";
+    }
 
     private static ConfigProblem Unsupported(string name, string advice) => new(name, name.Split('.') switch
     {

@@ -52,12 +52,16 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     public bool HasTable(string schema, string table) => _schemas.Has(schema) && _tables.Has($"{schema}.{table}");
 
     /// <summary>The include patterns that match none of these tables, because of a typing error or a table that the server does not send.</summary>
-    public IReadOnlyList<string> FindUnused(IReadOnlyCollection<(string Schema, string Name)> tables) =>
-    [
-        .. _schemas.FindUnused([.. tables.Select(table => table.Schema)]).Select(pattern => $"{groupInclude}={pattern}"),
-        .. _tables.FindUnused([.. tables.Select(table => $"{table.Schema}.{table.Name}")])
-            .Select(pattern => $"{ChangeConfig.TableInclude}={pattern}"),
-    ];
+    public IReadOnlyList<string> FindUnused(IReadOnlyCollection<(string Schema, string Name)> tables)
+    {
+        var schemaPatterns = _schemas.FindUnused([.. tables.Select(table => table.Schema)]);
+        var tablePatterns = _tables.FindUnused([.. tables.Select(table => $"{table.Schema}.{table.Name}")]);
+        return
+        [
+            .. schemaPatterns.Select(pattern => $"{groupInclude}={pattern}"),
+            .. tablePatterns.Select(pattern => $"{ChangeConfig.TableInclude}={pattern}"),
+        ];
+    }
 
     /// <summary>Whether the snapshot reads the table's existing rows.</summary>
     public bool HasRows(string schema, string table) => _snapshotTables.Has($"{schema}.{table}");
@@ -69,8 +73,11 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     public string FullNameOf(string schema, string table) => NamedDatabase is null ? $"{schema}.{table}" : $"{NamedDatabase}.{schema}.{table}";
 
     /// <summary>The topic of a table. Letters that topics do not allow become underscores.</summary>
-    public string TopicOf(string schema, string table) => string.Concat(
-        $"{Prefix}.{FullNameOf(schema, table)}".Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' ? letter : '_'));
+    public string TopicOf(string schema, string table)
+    {
+        var name = $"{Prefix}.{FullNameOf(schema, table)}";
+        return string.Concat(name.Select(letter => IsAllowedInTopic(letter) ? letter : '_'));
+    }
 
     /// <summary>The name of a schema.</summary>
     public string NameOf(string name) => _isAvro ? string.Join('.', name.Split('.').Select(ForAvro)) : name;
@@ -80,6 +87,12 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     protected static string Lower(ConfigValues config, string name) => config.GetString(name).ToLowerInvariant();
 
-    private static string ForAvro(string name) =>
-        (name is [>= '0' and <= '9', ..] ? "_" : "") + string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
+    private static bool IsAllowedInTopic(char letter) => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-';
+
+    private static string ForAvro(string name)
+    {
+        var sanitized = string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
+        var startsWithDigit = name.Length > 0 && char.IsAsciiDigit(name[0]);
+        return startsWithDigit ? $"_{sanitized}" : sanitized;
+    }
 }

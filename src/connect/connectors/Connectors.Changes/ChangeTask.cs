@@ -47,7 +47,9 @@ internal abstract class ChangeTask : SourceTask
         ISourceTaskContext context, ChangeSettings settings, Func<IReadOnlyDictionary<string, object?>?, IChangeSource> open,
         CancellationToken cancellation)
     {
-        (_context, _settings, _envelope) = (context, settings, new Envelope(settings));
+        _context = context;
+        _settings = settings;
+        _envelope = new Envelope(settings);
         _offset = await context.FindOffsetAsync(_envelope.Partition, cancellation);
         _stored = _offset;
         Progress = new SnapshotProgress(settings, _offset);
@@ -60,15 +62,15 @@ internal abstract class ChangeTask : SourceTask
     {
         try
         {
-            if (!_context.IsPreview && Environment.TickCount64 >= _nextStore && FindProgress() is { } progress)
+            var isStoreDue = !_context.IsPreview && Environment.TickCount64 >= _nextStore;
+            var offsetRecord = isStoreDue ? FindProgress() : null;
+            if (offsetRecord is not null)
             {
                 _nextStore = Environment.TickCount64 + (long)StoreInterval.TotalMilliseconds;
-                return [progress];
+                return [offsetRecord];
             }
 
-            // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its newer offset.
-            if (_settings.HeartbeatInterval > TimeSpan.Zero && !_isAway && !_context.IsPreview && Environment.TickCount64 >= _nextHeartbeat
-                && _offset is not null)
+            if (IsHeartbeatDue() && _offset is not null)
             {
                 _nextHeartbeat = Environment.TickCount64 + (long)_settings.HeartbeatInterval.TotalMilliseconds;
                 return [await HeartbeatAsync(_offset, cancellation)];
@@ -109,6 +111,13 @@ internal abstract class ChangeTask : SourceTask
         await base.DisposeAsync();
     }
 
+    private bool IsHeartbeatDue()
+    {
+        // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its newer offset.
+        var sendsHeartbeats = _settings.HeartbeatInterval > TimeSpan.Zero && !_isAway && !_context.IsPreview;
+        return sendsHeartbeats && Environment.TickCount64 >= _nextHeartbeat;
+    }
+
     private async Task<List<SourceRecord>> ReadAsync(CancellationToken cancellation)
     {
         var records = new List<SourceRecord>();
@@ -128,8 +137,13 @@ internal abstract class ChangeTask : SourceTask
                 cancellation.ThrowIfCancellationRequested();
             }
 
+            if (!_next.IsCompleted)
+            {
+                break;
+            }
+
             // Leave a failure for the next poll, so that the records read before it are not lost.
-            if (!_next.IsCompleted || (records.Count > 0 && !_next.IsCompletedSuccessfully))
+            if (records.Count > 0 && !_next.IsCompletedSuccessfully)
             {
                 break;
             }
@@ -139,31 +153,48 @@ internal abstract class ChangeTask : SourceTask
             if (!hasRecord)
             {
                 _isAtEnd = true;
-                _context.ReportStatus(
-                    "snapshot",
-                    _context.IsPreview
-                        ? "These are all rows. A preview has no changes."
-                        : $"All rows were read. With {ChangeConfig.Snapshot}={_settings.Snapshot}, no changes follow.");
+                _context.ReportStatus("snapshot", DescribeEndOfRows());
                 break;
             }
 
             _progress = Progress.Current;
             var record = _records.Current;
-            records.Add(_progress is null ? record : record with { SourceOffset = _progress.AddTo(record.SourceOffset) });
+            if (_progress is not null)
+            {
+                record = record with { SourceOffset = _progress.AddTo(record.SourceOffset) };
+            }
+
+            records.Add(record);
         }
 
         return records;
     }
 
-    /// <returns>Null where nothing has come since the last call.</returns>
-    private SourceRecord? FindProgress()
+    private string DescribeEndOfRows()
     {
-        if (_source!.FindRest() is { } rest)
+        if (_context.IsPreview)
         {
-            _offset = _progress?.AddTo(rest) ?? rest;
+            return "These are all rows. A preview has no changes.";
         }
 
-        return _offset is null || ReferenceEquals(_offset, _stored) ? null : SourceRecord.OfOffset(_envelope.Partition, _stored = _offset);
+        return $"All rows were read. With {ChangeConfig.Snapshot}={_settings.Snapshot}, no changes follow.";
+    }
+
+    /// <returns>A record that stores the current offset; null if that has not changed since the last call.</returns>
+    private SourceRecord? FindProgress()
+    {
+        if (_source!.FindRest() is { } idleOffset)
+        {
+            _offset = _progress?.AddTo(idleOffset) ?? idleOffset;
+        }
+
+        if (_offset is null || ReferenceEquals(_offset, _stored))
+        {
+            return null;
+        }
+
+        _stored = _offset;
+        return SourceRecord.OfOffset(_envelope.Partition, _offset);
     }
 
     private async Task<SourceRecord> HeartbeatAsync(IReadOnlyDictionary<string, object?> offset, CancellationToken cancellation)

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>Rows that wait for their high watermark. The changes until then replace them, so no row follows a newer change. No I/O.</summary>
+/// <summary>
+/// Snapshot rows that are held until the log is read up to their high watermark. A change before then supersedes its
+/// row, so that no row is delivered after a newer change. No I/O.
+/// </summary>
 internal sealed class Chunk
 {
     private readonly CapturedTable _table;
@@ -13,8 +16,17 @@ internal sealed class Chunk
     {
         _table = rows[0].Table;
         _compared = _table;
-        // A query without a snapshot may meet a row twice if that moves meanwhile.
-        _rows = [.. rows.Select(row => row.Values).Where(values => _indexes.TryAdd(IdentityOf(_table, values), _indexes.Count))];
+        var distinctRows = new List<string?[]>(rows.Count);
+        foreach (var row in rows)
+        {
+            // A query without snapshot isolation may return a row twice if the row moves meanwhile.
+            if (_indexes.TryAdd(IdentityOf(_table, row.Values), distinctRows.Count))
+            {
+                distinctRows.Add(row.Values);
+            }
+        }
+
+        _rows = [.. distinctRows];
         LastKey = _table.KeyValuesOf(rows[^1].Values);
     }
 
@@ -40,22 +52,23 @@ internal sealed class Chunk
         }
 
         _compared = table;
-        if (before is null && after is null)
+        var isTruncate = before is null && after is null;
+        if (isTruncate)
         {
             Array.Clear(_rows);
             return;
         }
 
-        var old = IndexOf(table, before);
-        var current = IndexOf(table, after);
-        if (old >= 0 && old != current)
+        var beforeIndex = IndexOf(table, before);
+        var afterIndex = IndexOf(table, after);
+        if (beforeIndex >= 0 && beforeIndex != afterIndex)
         {
-            _rows[old] = null;
+            _rows[beforeIndex] = null;
         }
 
-        if (current >= 0 && _rows[current] is { } row)
+        if (afterIndex >= 0 && _rows[afterIndex] is { } row)
         {
-            _rows[current] = Complete(table, after!, row);
+            _rows[afterIndex] = Complete(table, after!, row);
         }
     }
 
@@ -69,7 +82,12 @@ internal sealed class Chunk
         }
 
         IsStale = change.Length != row.Length || !table.Envelope.Equals(_table.Envelope);
-        return IsStale ? null : [.. change.Zip(row, (changed, read) => CapturedTable.IsUnavailable(changed) ? read : changed)];
+        if (IsStale)
+        {
+            return null;
+        }
+
+        return [.. change.Zip(row, (newValue, oldValue) => CapturedTable.IsUnavailable(newValue) ? oldValue : newValue)];
     }
 
     private int IndexOf(CapturedTable table, string?[]? values) => values is null ? -1 : _indexes.GetValueOrDefault(IdentityOf(table, values), -1);
