@@ -27,7 +27,7 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
         {
             return await records.MoveNextAsync();
         }
-        catch (Exception e) when ((e is MissedChangesException ? e.Message : findReason?.Invoke(e)) is { } reason)
+        catch (Exception e) when (FindMissedChangesReason(e, findReason) is { } reason)
         {
             if (settings.Snapshot is not ("when_needed" or "always"))
             {
@@ -42,4 +42,7 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
             throw new RetriableException($"Changes are missed: {reason}. All rows are read again.", e);
         }
     }
+
+    private static string? FindMissedChangesReason(Exception error, Func<Exception, string?>? findReason) =>
+        error is MissedChangesException ? error.Message : findReason?.Invoke(error);
 }

@@ -13,6 +13,8 @@ internal sealed class NameList
     public string Add(IEnumerable<string> added)
     {
         _names.AddRange([.. added.Except(_names)]);
-        return string.Join(", ", _names.TakeLast(MaxShown)) + (_names.Count > MaxShown ? $" and {_names.Count - MaxShown} more" : "");
+        var newest = string.Join(", ", _names.TakeLast(MaxShown));
+        var omittedCount = _names.Count - MaxShown;
+        return omittedCount > 0 ? $"{newest} and {omittedCount} more" : newest;
     }
 }

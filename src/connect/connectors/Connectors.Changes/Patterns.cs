@@ -16,8 +16,11 @@ internal sealed partial class Patterns(string? include, string? exclude)
     private readonly List<Regex>? _include = include is { Length: > 0 } ? Compile(include) : null;
     private readonly List<Regex> _exclude = exclude is { Length: > 0 } ? Compile(exclude) : [];
 
-    public bool Has(string name) =>
-        (_include is null || _include.Exists(pattern => pattern.IsMatch(name))) && !_exclude.Exists(pattern => pattern.IsMatch(name));
+    public bool Has(string name)
+    {
+        var isIncluded = _include is null || _include.Exists(pattern => pattern.IsMatch(name));
+        return isIncluded && !_exclude.Exists(pattern => pattern.IsMatch(name));
+    }
 
     /// <summary>The include patterns that match none of these names.</summary>
     public IEnumerable<string> FindUnused(IReadOnlyCollection<string> names) =>

@@ -79,11 +79,13 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.ReportStatus(
-            ExactlyOnce,
-            config.GetBoolean(ExactlyOnce)
-                ? $"{ExactlyOnce}: a batch that is tried again is written once. After a crash, some records may come twice."
-                : null);
+        string? status = null;
+        if (config.GetBoolean(ExactlyOnce))
+        {
+            status = $"{ExactlyOnce}: a batch that is tried again is written once. After a crash, some records may come twice.";
+        }
+
+        context.ReportStatus(ExactlyOnce, status);
         return Task.CompletedTask;
     }
 
@@ -98,9 +100,21 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override SinkTask CreateTask() => new ClickHouseSinkTask();
 
     /// <exception cref="ConfigException">The setting is not of the form name=value,name=value.</exception>
-    internal static IReadOnlyList<KeyValuePair<string, string>> PairsOf(ConfigValues config, string name) =>
-        [.. (config.Find(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(pair => pair.Split('=', 2, StringSplitOptions.TrimEntries) is { Length: 2 } parts && parts[0].Length > 0
-            ? KeyValuePair.Create(parts[0], parts[1])
-            : throw new ConfigException(name, pair, "A pair looks like name=value"))];
+    internal static IReadOnlyList<KeyValuePair<string, string>> PairsOf(ConfigValues config, string name)
+    {
+        var text = config.Find(name) ?? "";
+        var pairs = new List<KeyValuePair<string, string>>();
+        foreach (var pair in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            var parts = pair.Split('=', 2, StringSplitOptions.TrimEntries);
+            if (parts.Length != 2 || parts[0].Length == 0)
+            {
+                throw new ConfigException(name, pair, "A pair looks like name=value");
+            }
+
+            pairs.Add(KeyValuePair.Create(parts[0], parts[1]));
+        }
+
+        return pairs;
+    }
 }

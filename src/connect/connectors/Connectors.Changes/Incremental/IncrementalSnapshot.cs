@@ -86,16 +86,16 @@ internal sealed class IncrementalSnapshot(
     {
         while (IsDue)
         {
-            var before = progress.Current;
+            var reportedProgress = progress.Current;
             await using var rows = StepAsync(cancellation).GetAsyncEnumerator(cancellation);
             while (await MoveAsync(rows))
             {
                 var (table, values, _) = rows.Current;
-                before = progress.Current;
+                reportedProgress = progress.Current;
                 yield return envelope.Change(table, "r", table.KeyOf(values), null, table.RowOf(values), source.SourceOf(table), offset);
             }
 
-            if (progress.Current != before)
+            if (progress.Current != reportedProgress)
             {
                 yield return SourceRecord.OfOffset(envelope.Partition, offset);
             }
@@ -172,7 +172,11 @@ internal sealed class IncrementalSnapshot(
 
     private void Accept(IReadOnlyList<ListedTable> listed)
     {
-        if (listed.Where(table => table.MayPauseLogging && progress.HasNewFile(table)).Select(table => $"{table}").ToList() is [_, ..] names)
+        var names = listed
+            .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
+            .Select(table => $"{table}")
+            .ToList();
+        if (names.Count > 0)
         {
             context.ReportStatus(
                 "logging",
@@ -181,8 +185,8 @@ internal sealed class IncrementalSnapshot(
         }
 
         // Keep the order, in which delayed tables have moved to the end.
-        var places = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
-        _pending = [.. progress.Update(listed).OrderBy(table => places.GetValueOrDefault(table, -1))
+        var positions = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
+        _pending = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
             .OrderBy(table => progress.FindLastKey(table) is null)];
         if (_pending.Count == 0)
         {
@@ -283,7 +287,8 @@ internal sealed class IncrementalSnapshot(
 
             _nextRead = After(_retryDelay);
             _nextListing = Math.Min(_nextListing, _nextRead);
-            _retryDelay = _retryDelay * 2 < source.ListInterval ? _retryDelay * 2 : source.ListInterval;
+            var doubledDelay = _retryDelay * 2;
+            _retryDelay = doubledDelay < source.ListInterval ? doubledDelay : source.ListInterval;
             return false;
         }
     }

@@ -57,16 +57,26 @@ internal sealed class SnapshotProgress
         var after = offset.GetValueOrDefault(ChunkAfterKey)?.ToString();
         try
         {
-            return tables is string hashes && hashes.Length % EntryLength == 0 && (after is null || ParseKey(after) is { Length: > 0 })
-                ? new Stored(hashes, offset.GetValueOrDefault(ScopeKey) as string, offset.GetValueOrDefault(ChunkTableKey) as string, after)
-                : throw Invalid(null);
+            if (tables is not string hashes || hashes.Length % EntryLength != 0)
+            {
+                throw CreateInvalidOffsetError(null);
+            }
+
+            if (after is not null && ParseKey(after) is null or [])
+            {
+                throw CreateInvalidOffsetError(null);
+            }
+
+            var scope = offset.GetValueOrDefault(ScopeKey) as string;
+            var chunkTable = offset.GetValueOrDefault(ChunkTableKey) as string;
+            return new Stored(hashes, scope, chunkTable, after);
         }
         catch (JsonException e)
         {
-            throw Invalid(e);
+            throw CreateInvalidOffsetError(e);
         }
 
-        static ConnectException Invalid(Exception? cause) =>
+        static ConnectException CreateInvalidOffsetError(Exception? cause) =>
             new($"The offset's {TablesKey} or {ChunkAfterKey} is not valid. Without {TablesKey}, all captured tables count as read.", cause);
     }
 
@@ -90,7 +100,11 @@ internal sealed class SnapshotProgress
     /// <summary>Leaves a table that counts as read, or was read in part, to an incremental snapshot from its start.</summary>
     public void Forget(ListedTable table)
     {
-        Current = FindLastKey(table) is null ? Current : new Stored(Current!.Tables, Current.Scope);
+        if (FindLastKey(table) is not null)
+        {
+            Current = new Stored(Current!.Tables, Current.Scope);
+        }
+
         if (_read.Remove(HashOf(table)))
         {
             Current = Current! with { Tables = JoinTables(), Scope = null };
@@ -110,9 +124,19 @@ internal sealed class SnapshotProgress
         var byState = listed.Where(HasRows).ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
         _read = byState[true].ToDictionary(HashOf, VersionOf);
         var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
-        var next = new Stored(JoinTables(), isSameScope || pending.Count == 0 ? _scope : null);
-        next = pending is [var first, ..] && FindLastKey(first) is not null ? Current with { Tables = next.Tables, Scope = next.Scope } : next;
-        Current = next == Current ? Current : next;
+        var scope = isSameScope || pending.Count == 0 ? _scope : null;
+        var next = new Stored(JoinTables(), scope);
+        var hasInterruptedTable = pending.Count > 0 && FindLastKey(pending[0]) is not null;
+        if (hasInterruptedTable)
+        {
+            next = Current with { Tables = next.Tables, Scope = next.Scope };
+        }
+
+        if (next != Current)
+        {
+            Current = next;
+        }
+
         return pending;
     }
 
@@ -137,9 +161,15 @@ internal sealed class SnapshotProgress
     /// <remarks>A table without a key is not read again after a rewrite, because its rows would not replace the old ones.</remarks>
     private bool IsRead(ListedTable table)
     {
-        var now = VersionOf(table);
-        return _read.TryGetValue(HashOf(table), out var then)
-            && (table.KeyOrder is null || then[..PartLength] == now[..PartLength] || then[PartLength..] == now[PartLength..]);
+        var version = VersionOf(table);
+        if (!_read.TryGetValue(HashOf(table), out var readVersion))
+        {
+            return false;
+        }
+
+        return table.KeyOrder is null
+            || readVersion[..PartLength] == version[..PartLength]
+            || readVersion[PartLength..] == version[PartLength..];
     }
 
     private string JoinTables() => string.Concat(_read.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));

@@ -38,9 +38,7 @@ internal sealed class Envelope(ChangeSettings settings)
     private static readonly string Version = typeof(Envelope).Assembly.GetName().Version!.ToString(3);
 
     /// <summary>The source partition. All records share this object, because the runtime compares it by reference first.</summary>
-    public IReadOnlyDictionary<string, object?> Partition { get; } = settings.NamedDatabase is { } database
-        ? new Dictionary<string, object?> { [Server] = settings.Prefix, [Database] = database }
-        : new Dictionary<string, object?> { [Server] = settings.Prefix };
+    public IReadOnlyDictionary<string, object?> Partition { get; } = CreatePartition(settings);
 
     public static long NowUs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
@@ -54,7 +52,7 @@ internal sealed class Envelope(ChangeSettings settings)
     }
 
     /// <summary>The schema of the field <c>source</c>: the fields of every database, and then those of this one.</summary>
-    public static Schema SourceSchemaOf(string connector, params IEnumerable<Field> own) => Schema.OfStruct(
+    public static Schema SourceSchemaOf(string connector, params IEnumerable<Field> connectorFields) => Schema.OfStruct(
         $"io.debezium.connector.{connector}.Source",
         [
             new Field("version", Schema.String),
@@ -66,7 +64,7 @@ internal sealed class Envelope(ChangeSettings settings)
             new Field("sequence", Schema.String.Optional()),
             new Field("ts_us", Schema.Int64.Optional()),
             new Field("ts_ns", Schema.Int64.Optional()),
-            .. own,
+            .. connectorFields,
         ]) with
     { Version = 1 };
 
@@ -124,4 +122,15 @@ internal sealed class Envelope(ChangeSettings settings)
         ["ts_us"] = timeUs,
         ["ts_ns"] = timeUs * 1000,
     };
+
+    private static Dictionary<string, object?> CreatePartition(ChangeSettings settings)
+    {
+        var partition = new Dictionary<string, object?> { [Server] = settings.Prefix };
+        if (settings.NamedDatabase is { } database)
+        {
+            partition[Database] = database;
+        }
+
+        return partition;
+    }
 }

@@ -12,21 +12,28 @@ internal sealed record SnapshotRow(CapturedTable Table, string?[] Values, string
     public static async IAsyncEnumerable<SnapshotRow> MarkAsync(
         IAsyncEnumerable<SnapshotRow> rows, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        SnapshotRow? held = null;
+        SnapshotRow? pending = null;
         await foreach (var row in rows.WithCancellation(cancellation))
         {
-            var isFirst = held?.Table != row.Table;
-            if (held is not null)
+            if (pending is null)
             {
-                yield return isFirst && held.Mark == "true" ? held with { Mark = "last_in_data_collection" } : held;
+                pending = row with { Mark = "first" };
+                continue;
             }
 
-            held = isFirst ? row with { Mark = held is null ? "first" : "first_in_data_collection" } : row;
+            var startsTable = pending.Table != row.Table;
+            if (startsTable && pending.Mark == "true")
+            {
+                pending = pending with { Mark = "last_in_data_collection" };
+            }
+
+            yield return pending;
+            pending = startsTable ? row with { Mark = "first_in_data_collection" } : row;
         }
 
-        if (held is not null)
+        if (pending is not null)
         {
-            yield return held with { Mark = "last" };
+            yield return pending with { Mark = "last" };
         }
     }
 }

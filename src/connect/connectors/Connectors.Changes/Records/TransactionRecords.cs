@@ -38,14 +38,15 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         var before = whole is null ? null : table.RowOf(whole);
         var row = table.RowOf(values);
         var key = table.KeyOf(values);
-        if (old is null || key is null || table.KeyOf(old) is not { } oldKey || oldKey.Equals(key))
+        var oldKey = old is null || key is null ? null : table.KeyOf(old);
+        if (oldKey is null || oldKey.Equals(key))
         {
             return Write(table, "u", key, before, row, source, offset);
         }
 
         return
         [
-            .. Delete(table, old, source, offset, new Header("__debezium.newkey", key.Schema, key)),
+            .. Delete(table, old!, source, offset, new Header("__debezium.newkey", key!.Schema, key)),
             .. Write(table, "c", key, null, row, source, offset, new Header("__debezium.oldkey", key.Schema, oldKey)),
         ];
     }
@@ -55,7 +56,12 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     {
         var key = table.KeyOf(values);
         var deleted = Write(table, "d", key, table.RowOf(values), null, source, offset, headers);
-        return key is null || !settings.HasTombstones ? deleted : [.. deleted, envelope.Tombstone(table, key, offset)];
+        if (key is null || !settings.HasTombstones)
+        {
+            return deleted;
+        }
+
+        return [.. deleted, envelope.Tombstone(table, key, offset)];
     }
 
     public IReadOnlyList<SourceRecord> Truncate(CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
@@ -63,17 +69,24 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
 
     /// <param name="offset">The offset after the transaction.</param>
     /// <returns>Null if the transaction had no BEGIN record.</returns>
-    public SourceRecord? End(IReadOnlyDictionary<string, object?> offset) =>
-        _count == 0 ? null : Mark(
-            "END", offset, _count,
-            [.. _counts.Select(count => new Struct(Collection) { ["data_collection"] = count.Key, ["event_count"] = count.Value })]);
+    public SourceRecord? End(IReadOnlyDictionary<string, object?> offset)
+    {
+        if (_count == 0)
+        {
+            return null;
+        }
+
+        var collections = _counts.Select(
+            count => new Struct(Collection) { ["data_collection"] = count.Key, ["event_count"] = count.Value });
+        return Mark("END", offset, _count, [.. collections]);
+    }
 
     private IReadOnlyList<SourceRecord> Write(
         CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Struct source, IReadOnlyDictionary<string, object?> offset,
         params IReadOnlyList<Header> headers)
     {
-        var place = settings.HasTransactions ? Next(table) : null;
-        var change = envelope.Change(table, operation, key, before, after, source, offset, place) with { Headers = headers };
+        var transactionBlock = settings.HasTransactions ? Next(table) : null;
+        var change = envelope.Change(table, operation, key, before, after, source, offset, transactionBlock) with { Headers = headers };
         return _count == 1 ? [Mark("BEGIN", offset, null, null), change] : [change];
     }
 

@@ -11,7 +11,18 @@ internal sealed record CapturedColumn(string Name, int Position, ColumnType Type
     /// The column's schema. It includes the default, so that readers can also read records from before the column was added. A nullable column gets
     /// none, because readers would see the default instead of null.
     /// </summary>
-    public Schema Schema => IsOptional ? Type.Schema.Optional() : Default is null ? Type.Schema : Type.Schema.WithDefault(ReadDefault(Default));
+    public Schema Schema
+    {
+        get
+        {
+            if (IsOptional)
+            {
+                return Type.Schema.Optional();
+            }
+
+            return Default is null ? Type.Schema : Type.Schema.WithDefault(ReadDefault(Default));
+        }
+    }
 
     private object? ReadDefault(string text)
     {
@@ -19,7 +30,12 @@ internal sealed record CapturedColumn(string Name, int Position, ColumnType Type
         {
             var value = Type.Read(text);
             // Drop a default that is not finite: formats write their schemas in JSON, which has no such numbers.
-            return value is double or float && !double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)) ? null : value;
+            if (value is double or float && !double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)))
+            {
+                return null;
+            }
+
+            return value;
         }
         catch (Exception e) when (e is DataException or FormatException or OverflowException or ArgumentException)
         {
@@ -53,10 +69,15 @@ internal sealed class CapturedTable
             settings,
             columns.Where(column => settings.HasColumn(schema, name, column.Name))
                 .Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, name, column.Name) }));
-        var names = settings.NameOf($"{settings.Prefix}.{settings.FullNameOf(schema, name)}");
-        _row = Schema.OfStruct($"{names}.Value", [.. _columns.Select(column => new Field(column.Field, column.Column.Schema))]).Optional();
-        KeySchema = keys.Count == 0 ? null : Schema.OfStruct($"{names}.Key", [.. _keys.Select(key => new Field(key.Field, key.Column.Type.Schema))]);
-        Envelope = Changes.Envelope.SchemaOf($"{names}.Envelope", _row, source);
+        var schemaPrefix = settings.NameOf($"{settings.Prefix}.{settings.FullNameOf(schema, name)}");
+        _row = Schema.OfStruct($"{schemaPrefix}.Value", [.. _columns.Select(column => new Field(column.Field, column.Column.Schema))]).Optional();
+        if (keys.Count > 0)
+        {
+            var keyFields = _keys.Select(key => new Field(key.Field, key.Column.Type.Schema));
+            KeySchema = Schema.OfStruct($"{schemaPrefix}.Key", [.. keyFields]);
+        }
+
+        Envelope = Changes.Envelope.SchemaOf($"{schemaPrefix}.Envelope", _row, source);
     }
 
     public string SchemaName { get; }
@@ -106,20 +127,24 @@ internal sealed class CapturedTable
     /// <exception cref="ConnectException">Two columns would have the same field.</exception>
     private List<(string Field, CapturedColumn Column)> WithFields(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {
-        var all = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
-        if (all.GroupBy(entry => entry.Field, entry => entry.Column.Name).FirstOrDefault(field => field.Count() > 1) is { } shared)
+        var fields = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
+        var collision = fields
+            .GroupBy(entry => entry.Field, entry => entry.Column.Name)
+            .FirstOrDefault(field => field.Count() > 1);
+        if (collision is not null)
         {
             throw new ConnectException(
-                $"The columns '{string.Join("' and '", shared)}' of {SchemaName}.{Name} would share the field {shared.Key}. "
+                $"The columns '{string.Join("' and '", collision)}' of {SchemaName}.{Name} would share the field {collision.Key}. "
                 + $"Rename one, leave it out with {ChangeConfig.ColumnExclude}, or remove {ChangeConfig.FieldNames}.");
         }
 
-        return all;
+        return fields;
     }
 
     private object? ValueOf(CapturedColumn column, string? text)
     {
-        if (text is null || column.Type.IsNull?.Invoke(text) == true || (ReferenceEquals(text, Unavailable) && column.Type.Unavailable is null))
+        var lacksPlaceholder = IsUnavailable(text) && column.Type.Unavailable is null;
+        if (text is null || column.Type.IsNull?.Invoke(text) == true || lacksPlaceholder)
         {
             return column.IsOptional ? null : column.Type.Missing;
         }

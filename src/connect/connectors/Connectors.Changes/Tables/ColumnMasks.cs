@@ -9,27 +9,53 @@ namespace Milena.Connectors.Changes;
 /// </summary>
 internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> settings)
 {
-    private readonly List<(Patterns Columns, Func<string, string> Change)> _masks =
-    [
-        .. settings.Where(setting => setting.Value is { Length: > 0 }).Select(setting => (setting.Value, Match: Setting().Match(setting.Key)))
-            .Where(entry => entry.Match.Success)
-            .Select(
-                entry => (
-                    new Patterns(entry.Value, null),
-                    ChangeOf(entry.Match.Groups[1].Value, int.Parse(entry.Match.Groups[2].ValueSpan, CultureInfo.InvariantCulture)))),
-    ];
+    private readonly List<(Patterns Columns, Func<string, string> Change)> _masks = ParseMasks(settings);
 
     /// <summary>Whether a setting is a mask or a truncation.</summary>
     public static bool Has(string setting) => Setting().IsMatch(setting);
 
     /// <returns>The type with the column's mask applied. Types other than strings are returned unchanged.</returns>
-    public ColumnType Apply(ColumnType type, string schema, string table, string column) =>
-        type.Schema.Type == SchemaType.String && _masks.Find(mask => mask.Columns.Has($"{schema}.{table}.{column}")).Change is { } change
-            ? type with { Read = text => change((string)type.Read(text)) }
-            : type;
+    public ColumnType Apply(ColumnType type, string schema, string table, string column)
+    {
+        if (type.Schema.Type != SchemaType.String)
+        {
+            return type;
+        }
 
-    private static Func<string, string> ChangeOf(string kind, int length) =>
-        kind == "mask.with" ? _ => new string('*', length) : text => text.Length > length ? text[..length] : text;
+        var change = _masks.Find(mask => mask.Columns.Has($"{schema}.{table}.{column}")).Change;
+        if (change is null)
+        {
+            return type;
+        }
+
+        return type with { Read = text => change((string)type.Read(text)) };
+    }
+
+    private static List<(Patterns, Func<string, string>)> ParseMasks(IReadOnlyDictionary<string, string?> settings)
+    {
+        var masks = new List<(Patterns, Func<string, string>)>();
+        foreach (var (name, patterns) in settings)
+        {
+            if (!string.IsNullOrEmpty(patterns) && Setting().Match(name) is { Success: true } match)
+            {
+                var columns = new Patterns(patterns, exclude: null);
+                var length = int.Parse(match.Groups[2].ValueSpan, CultureInfo.InvariantCulture);
+                masks.Add((columns, CreateMask(kind: match.Groups[1].Value, length)));
+            }
+        }
+
+        return masks;
+    }
+
+    private static Func<string, string> CreateMask(string kind, int length)
+    {
+        if (kind == "mask.with")
+        {
+            return _ => new string('*', length);
+        }
+
+        return text => text.Length > length ? text[..length] : text;
+    }
 
     [GeneratedRegex(@"^column\.(mask\.with|truncate\.to)\.(\d{1,4})\.chars$")]
     private static partial Regex Setting();

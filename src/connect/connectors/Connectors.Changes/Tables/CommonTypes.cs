@@ -70,9 +70,13 @@ internal abstract class CommonTypes(ChangeSettings settings)
             "hex" => Convert.ToHexStringLower,
             _ => null,
         };
-        return write is null
-            ? new ColumnType(Schema.Bytes, read, Array.Empty<byte>(), placeholder)
-            : new ColumnType(Schema.String, text => write(read(text)), "", placeholder is null ? null : write(placeholder));
+        if (write is null)
+        {
+            return new ColumnType(Schema.Bytes, read, Array.Empty<byte>(), placeholder);
+        }
+
+        var encodedPlaceholder = placeholder is null ? null : write(placeholder);
+        return new ColumnType(Schema.String, text => write(read(text)), "", encodedPlaceholder);
     }
 
     /// <summary>A point, including its well-known binary (WKB) form: the byte order, the type 1, and the coordinates.</summary>
@@ -87,12 +91,7 @@ internal abstract class CommonTypes(ChangeSettings settings)
         return (Settings.Times, name) switch
         {
             ("connect", "date") => new ColumnType(LogicalTypes.DateSchema, text => TimeText.Finite(text).ToDate(), default(WideTime).ToDate()),
-            ("connect", "time") => new ColumnType(
-                LogicalTypes.TimeSchema,
-                text => TimeText.TimeOfDay(text) is var micros and < TimeText.MicrosPerDay
-                    ? new TimeOnly(micros * TimeSpan.TicksPerMicrosecond)
-                    : LogicalTypes.EndOfDay,
-                TimeOnly.MinValue),
+            ("connect", "time") => new ColumnType(LogicalTypes.TimeSchema, ReadTimeOfDay, TimeOnly.MinValue),
             ("connect", _) => new ColumnType(
                 LogicalTypes.TimestampSchema, text => WideTime.OfMilliseconds(TimeText.Finite(text).Milliseconds).ToTimestamp(), DateTime.UnixEpoch),
             ("isostring", "date") =>
@@ -110,5 +109,16 @@ internal abstract class CommonTypes(ChangeSettings settings)
             _ when isMilliseconds => new ColumnType(Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.Read(text).Milliseconds, 0L),
             _ => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Microseconds(text), 0L),
         };
+    }
+
+    private static object ReadTimeOfDay(string text)
+    {
+        var micros = TimeText.TimeOfDay(text);
+        if (micros >= TimeText.MicrosPerDay)
+        {
+            return LogicalTypes.EndOfDay;
+        }
+
+        return new TimeOnly(micros * TimeSpan.TicksPerMicrosecond);
     }
 }

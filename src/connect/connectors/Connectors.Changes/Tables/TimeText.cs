@@ -44,15 +44,23 @@ internal static class TimeText
     {
         var parts = text.TrimStart('-').Split(':');
         var seconds = parts.Length > 2 ? decimal.Parse(parts[2], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) : 0;
-        var micros = (((Number(parts[0]) * 3600) + (Number(parts.ElementAtOrDefault(1) ?? "") * 60)) * 1_000_000L) + (long)(seconds * 1_000_000);
+        var hours = Number(parts[0]);
+        var minutes = Number(parts.ElementAtOrDefault(1) ?? "");
+        var micros = (((hours * 3600) + (minutes * 60)) * 1_000_000L) + (long)(seconds * 1_000_000);
         return text[0] == '-' ? -micros : micros;
     }
 
     /// <summary>As <see cref="Time"/>, for types that hold no more than a day.</summary>
-    public static long TimeOfDay(string text) =>
-        Time(text) is var micros and >= 0 and <= MicrosPerDay
-            ? micros
-            : throw new DataException($"{text} is no time of day: {ChangeConfig.Times}=adaptive_time_microseconds can write it.");
+    public static long TimeOfDay(string text)
+    {
+        var micros = Time(text);
+        if (micros is < 0 or > MicrosPerDay)
+        {
+            throw new DataException($"{text} is no time of day: {ChangeConfig.Times}=adaptive_time_microseconds can write it.");
+        }
+
+        return micros;
+    }
 
     /// <summary>Formats a timestamp as ISO 8601 in UTC: <c>2020-01-31T23:59:59.5Z</c>.</summary>
     public static string ZonedTimestamp(string text) => Read(text).ToString("'T'HH:mm:ss.FFFFFFF'Z'");
