@@ -40,8 +40,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         _server = new ClickHouseServer(config);
         _tables = new TableCatalog(_server, TimeSpan.FromSeconds(config.GetLong(ClickHouseSinkConnector.RefreshEvery)));
-        (_skipsMissingTables, _createsTables) =
-            (config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables), config.GetBoolean(ClickHouseSinkConnector.CreatesTables));
+        _skipsMissingTables = config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables);
+        _createsTables = config.GetBoolean(ClickHouseSinkConnector.CreatesTables);
         if (config.GetBoolean(ClickHouseSinkConnector.ClampsTimes))
         {
             _reportClamped = (column, sentence) => Context.ReportStatus($"times of {column}", sentence);
@@ -60,18 +60,21 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         try
         {
             // The same statement would fail again, and add its rows to the table each time.
-            if (_failedView is { } failed && failed.Views.TrueForAll((await _tables.ReadViewsAsync(cancellation)).Contains))
+            if (_failedView is { } failed)
             {
-                throw failed.Error;
+                var currentViews = await _tables.ReadViewsAsync(cancellation);
+                var areUnchanged = failed.Views.TrueForAll(currentViews.Contains);
+                if (areUnchanged)
+                {
+                    throw failed.Error;
+                }
             }
 
             _failedView = null;
             _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation), _reportClamped);
             await InsertRecordsAsync(records, cancellation);
         }
-        catch (Exception e)
-            when (e is HttpRequestException or ClickHouseException { IsTemporary: true }
-                || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e) when (IsTemporary(e, cancellation))
         {
             var reason = e is OperationCanceledException ? "it does not respond in time" : e.GetBaseException().Message;
             throw new RetriableException(reason, e) { RetryAfter = (e as ProxyException)?.RetryAfter ?? default };
@@ -83,6 +86,12 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         _tables.ForgetMissing();
         _hasCheckedAgain = false;
+    }
+
+    private static bool IsTemporary(Exception error, CancellationToken cancellation)
+    {
+        var isTimeout = error is OperationCanceledException && !cancellation.IsCancellationRequested;
+        return isTimeout || error is HttpRequestException or ClickHouseException { IsTemporary: true };
     }
 
     private async Task InsertRecordsAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
@@ -109,11 +118,15 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         // The server writes a statement of several blocks one by one, so a bad row could fail it after others are written.
         var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
-        var maxRows = int.TryParse(blockSize, CultureInfo.InvariantCulture, out var size) && size > 0 ? size : int.MaxValue;
+        if (!int.TryParse(blockSize, CultureInfo.InvariantCulture, out var maxRows) || maxRows <= 0)
+        {
+            maxRows = int.MaxValue;
+        }
 
         foreach (var table in rows.GroupBy(row => row.Table))
         {
-            foreach (var block in (await DivideAsync([.. table], cancellation)).SelectMany(statement => statement.Chunk(maxRows)))
+            var statements = await DivideAsync([.. table], cancellation);
+            foreach (var block in statements.SelectMany(statement => statement.Chunk(maxRows)))
             {
                 await WriteBatchAsync(block, row => row.Record, part => InsertAsync(part, cancellation), cancellation);
             }
@@ -158,19 +171,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         var table = await _tables.FindAsync(name, cancellation) ?? await CreateAsync(name, record, cancellation);
         if (table is null)
         {
-            var problem = $"The database {_server.Database} has no table '{name}'.";
-            if (!_skipsMissingTables)
-            {
-                throw new ConnectException(
-                    $"{problem} Create it, name another in {ClickHouseSinkConnector.TableMap}, or set {ClickHouseSinkConnector.CreatesTables}=true.");
-            }
-
-            if (_missing.Add(name))
-            {
-                Context.ReportStatus($"table {name}", $"{problem} Its records are left out.");
-            }
-
-            Drop(record, problem);
+            HandleMissingTable(name, record);
             return null;
         }
 
@@ -179,7 +180,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             Context.ReportStatus($"table {name}", null);
         }
 
-        var known = new List<(string Column, ColumnType Type, object? Value)>();
+        var columnValues = new List<(string Column, ColumnType Type, object? Value)>();
         foreach (var (field, value) in fields)
         {
             if (!table.Columns.TryGetValue(field, out var type))
@@ -188,23 +189,41 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             }
             else if (value is not null || type.IsNullable)
             {
-                known.Add((field, type, value));
+                columnValues.Add((field, type, value));
             }
         }
 
-        if (known.Count == 0)
+        if (columnValues.Count == 0)
         {
             throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.");
         }
 
-        return new Row(record, name, known.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(known, record.ValueSchema));
+        return new Row(record, name, columnValues.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(columnValues, record.ValueSchema));
+    }
+
+    private void HandleMissingTable(string name, SinkRecord record)
+    {
+        var problem = $"The database {_server.Database} has no table '{name}'.";
+        if (!_skipsMissingTables)
+        {
+            throw new ConnectException(
+                $"{problem} Create it, name another in {ClickHouseSinkConnector.TableMap}, or set {ClickHouseSinkConnector.CreatesTables}=true.");
+        }
+
+        if (_missing.Add(name))
+        {
+            Context.ReportStatus($"table {name}", $"{problem} Its records are left out.");
+        }
+
+        Drop(record, problem);
     }
 
     private void ReportWithoutColumn(string table, string field)
     {
         if (!_fieldsWithoutColumn.TryGetValue(table, out var fields))
         {
-            fields = _fieldsWithoutColumn[table] = new SortedSet<string>(StringComparer.Ordinal);
+            fields = new SortedSet<string>(StringComparer.Ordinal);
+            _fieldsWithoutColumn[table] = fields;
         }
 
         if (fields.Add(field))
@@ -244,7 +263,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         try
         {
-            var token = await _server.HasSettingAsync(TokenSetting, cancellation) ? $"&{TokenSetting}={TokenOf(rows)}" : "";
+            var supportsToken = await _server.HasSettingAsync(TokenSetting, cancellation);
+            var token = supportsToken ? $"&{TokenSetting}={TokenOf(rows)}" : "";
             await _server.SendAsync(statement.GetBuffer().AsMemory(0, (int)statement.Length), token, cancellation);
         }
         catch (ClickHouseException e) when (e.IsAboutTables && !_hasCheckedAgain)
@@ -266,7 +286,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
                 + $"them, so bad records cannot be isolated. They are sent again when the view is changed: {e.Message}",
                 e);
             var views = await _tables.ReadViewsAsync(cancellation);
-            _failedView = (error, views.Exists(e.IsFrom) ? views.FindAll(e.IsFrom) : views);
+            var suspectViews = views.Exists(e.IsFrom) ? views.FindAll(e.IsFrom) : views;
+            _failedView = (error, suspectViews);
             throw error;
         }
     }

@@ -48,7 +48,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
     {
         if (name == "duckdb.read_only")
         {
-            (name, value) = ("access_mode", bool.Parse(value) ? "READ_ONLY" : "AUTOMATIC");
+            name = "access_mode";
+            value = bool.Parse(value) ? "READ_ONLY" : "AUTOMATIC";
         }
 
         // The builder refuses a name that is no setting of DuckDB.
@@ -65,9 +66,10 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         }
 
         // Connections share an open file only if they spell its path alike, and two that do not share it would overwrite each other.
-        var place = new FileInfo(file);
+        var fileInfo = new FileInfo(file);
         connection.Remove("Data Source");
-        connection["DataSource"] = place.LinkTarget is null ? place.FullName : place.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
+        var target = fileInfo.LinkTarget is null ? fileInfo : fileInfo.ResolveLinkTarget(returnFinalTarget: true)!;
+        connection["DataSource"] = target.FullName;
         foreach (var setting in OffByDefault.Where(setting => !connection.ContainsKey(setting)))
         {
             connection[setting] = "false";
@@ -110,9 +112,14 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
 
     public override void PrepareReading(DbCommand command) => ((DuckDBCommand)command).UseStreamingMode = true;
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
-        $"INSERT INTO {table} ({string.Join(", ", keys.Concat(others))}) VALUES ({string.Join(", ", values)}) ON CONFLICT ({string.Join(", ", keys)})"
-        + (others.Count == 0 ? " DO NOTHING" : $" DO UPDATE SET {string.Join(", ", others.Select(column => $"{column} = excluded.{column}"))}");
+    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    {
+        var columns = string.Join(", ", keys.Concat(others));
+        var insert = $"INSERT INTO {table} ({columns}) VALUES ({string.Join(", ", values)})";
+        var assignments = string.Join(", ", others.Select(column => $"{column} = excluded.{column}"));
+        var action = others.Count == 0 ? "DO NOTHING" : $"DO UPDATE SET {assignments}";
+        return $"{insert} ON CONFLICT ({string.Join(", ", keys)}) {action}";
+    }
 
     public override void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind) => parameter.Value = value switch
     {
@@ -121,22 +128,32 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         BigDecimal number => number.ToString(),
         TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{time:mm\\:ss\\.fffffff}"),
         WideTime { IsInfinite: true } time => time.ToString(),
-        WideTime time => time.ToString(kind == ColumnKind.Date ? "" : " HH:mm:ss.fffffff").TrimStart('+') + (kind == ColumnKind.Moment ? "+00" : ""),
+        WideTime time => FormatTime(time, kind),
         _ => value,
     };
 
     /// <remarks>Another program has the file, or another task has changed the same rows.</remarks>
-    public override bool IsPassing(DbException error) =>
-        error.Message.Contains("Could not set lock on file", StringComparison.Ordinal)
-        || error.Message.Contains("used by another process", StringComparison.Ordinal)
-        || (error.Message.StartsWith("TransactionContext Error", StringComparison.Ordinal)
-            && error.Message.Contains("conflict", StringComparison.OrdinalIgnoreCase));
+    public override bool IsPassing(DbException error)
+    {
+        var isFileLocked = error.Message.Contains("Could not set lock on file", StringComparison.Ordinal)
+            || error.Message.Contains("used by another process", StringComparison.Ordinal);
+        var isWriteConflict = error.Message.StartsWith("TransactionContext Error", StringComparison.Ordinal)
+            && error.Message.Contains("conflict", StringComparison.OrdinalIgnoreCase);
+        return isFileLocked || isWriteConflict;
+    }
 
     /// <remarks>The provider has no SQLSTATE. A message begins with the kind of its error.</remarks>
     public override bool IsDataError(DbException error) =>
         error.Message.Split(':')[0] is "Constraint Error" or "Conversion Error" or "Out of Range Error" or "Invalid Input Error";
 
     public override bool IsMissingTable(DbException error) => error.Message.StartsWith("Catalog Error: Table with name", StringComparison.Ordinal);
+
+    private static string FormatTime(WideTime time, ColumnKind kind)
+    {
+        var timeFormat = kind == ColumnKind.Date ? "" : " HH:mm:ss.fffffff";
+        var zone = kind == ColumnKind.Moment ? "+00" : "";
+        return time.ToString(timeFormat).TrimStart('+') + zone;
+    }
 
     /// <summary>Moves DuckDB's mark for the years before 1 to the end, where PostgreSQL has it.</summary>
     private static string TimeText(string time) => $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";

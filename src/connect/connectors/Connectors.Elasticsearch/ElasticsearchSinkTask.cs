@@ -39,7 +39,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, (config, _targets)) = (context, read(config));
+        (config, _targets) = read(config);
+        _context = context;
         _server = new SearchServer(config);
         _sender = new BulkSender(_server);
         _catalog = new IndexCatalog(_server, _targets, config, context.ReportStatus);
@@ -48,14 +49,17 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         var bytes = config.GetLong(SinkKeys.BulkBytes);
         _batchBytes = bytes >= 0 ? bytes : long.MaxValue;
         // Send upserts one request at a time, because they have no versions that would keep them in order.
-        _maxRequests = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase)
-            ? 1
-            : config.GetInt(SinkKeys.InFlight);
+        var isUpsert = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
+        _maxRequests = isUpsert ? 1 : config.GetInt(SinkKeys.InFlight);
         _maxHeld = config.GetInt(SinkKeys.Buffered);
-        (_linger, _flushTimeout) = (config.GetMs(SinkKeys.Linger), config.GetMs(SinkKeys.FlushTimeout));
-        (_dropsInvalid, _onMalformed) = (config.GetBoolean(SinkKeys.DropInvalid), config.GetString(SinkKeys.OnMalformed).ToLowerInvariant());
-        _reports = config.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name") is { Length: > 0 }
-            || (bool.TryParse(config.Settings.GetValueOrDefault("errors.log.enable"), out var logs) && logs);
+        _linger = config.GetMs(SinkKeys.Linger);
+        _flushTimeout = config.GetMs(SinkKeys.FlushTimeout);
+        _dropsInvalid = config.GetBoolean(SinkKeys.DropInvalid);
+        _onMalformed = config.GetString(SinkKeys.OnMalformed).ToLowerInvariant();
+
+        var deadLetterTopic = config.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name");
+        var logsErrors = bool.TryParse(config.Settings.GetValueOrDefault("errors.log.enable"), out var logs) && logs;
+        _reports = !string.IsNullOrEmpty(deadLetterTopic) || logsErrors;
         return Task.CompletedTask;
     }
 
@@ -74,9 +78,9 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
             Send();
         }
 
-        foreach (var ended in _requests.Where(request => request.IsCompleted).ToList())
+        foreach (var completedRequest in _requests.Where(request => request.IsCompleted).ToList())
         {
-            await SettleAsync(ended, cancellation);
+            await SettleAsync(completedRequest, cancellation);
         }
     }
 
@@ -191,7 +195,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     {
         try
         {
-            await SettleAsync(await Task.WhenAny(_requests).WaitAsync(_flushTimeout, time, cancellation), cancellation);
+            var request = await Task.WhenAny(_requests).WaitAsync(_flushTimeout, time, cancellation);
+            await SettleAsync(request, cancellation);
         }
         catch (TimeoutException e)
         {

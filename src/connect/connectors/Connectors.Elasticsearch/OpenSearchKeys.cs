@@ -40,8 +40,7 @@ internal static class OpenSearchKeys
 
     public static ConfigDefinition Definition { get; } =
     [
-        .. Shared.Select(name => SinkKeys.Definition.Find(name)!)
-            .Select(key => OtherDefaults.TryGetValue(key.Name, out var value) ? key with { Default = value } : key),
+        .. Shared.Select(GetSharedKey),
         .. SinkKeys.Definition.Where(key => key.Name.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal))
             .Select(key => key with { Name = TlsPrefix + key.Name[SinkKeys.TlsPrefix.Length..] }),
         new(WriteMethod, ConfigType.String, "insert replaces documents, upsert changes the fields that a record has.")
@@ -111,13 +110,13 @@ internal static class OpenSearchKeys
         settings[SinkKeys.Protocol] = tls.Count > 0 ? SinkKeys.Ssl : "PLAINTEXT";
         settings[SinkKeys.WriteMethod] = config.GetString(WriteMethod);
         var behavior = config.GetString(SinkKeys.OnMalformed);
-        settings[SinkKeys.OnMalformed] = behavior.Equals(Report, StringComparison.OrdinalIgnoreCase)
-            ? SinkKeys.Ignore
-            : behavior;
+        var isReport = behavior.Equals(Report, StringComparison.OrdinalIgnoreCase);
+        settings[SinkKeys.OnMalformed] = isReport ? SinkKeys.Ignore : behavior;
         switch (config.GetString(IdStrategy).ToLowerInvariant())
         {
             case ByKey:
-                (settings[SinkKeys.IgnoreKey], settings[SinkKeys.IgnoreKeyTopics]) = ("false", "");
+                settings[SinkKeys.IgnoreKey] = "false";
+                settings[SinkKeys.IgnoreKeyTopics] = "";
                 break;
             case Generated when config.GetList(SinkKeys.IgnoreKeyTopics).Count > 0:
                 throw new ConfigException(
@@ -132,9 +131,19 @@ internal static class OpenSearchKeys
         settings[SinkKeys.ResourceMap] = config.Find(ResourceMap);
         // The empty second entry falls back to the record's timestamp if the field is missing.
         settings[SinkKeys.StreamTimestamp] = $"{Timestamp},";
-        var read = SinkKeys.Definition.Parse(settings);
-        return (
-            read,
-            config.GetBoolean(HasStreams) ? new Targets(config.Find(StreamPrefix) is { Length: > 0 } prefix ? $"{prefix}-" : "") : new Targets(read));
+        var translated = SinkKeys.Definition.Parse(settings);
+        if (!config.GetBoolean(HasStreams))
+        {
+            return (translated, new Targets(translated));
+        }
+
+        var streamPrefix = config.Find(StreamPrefix) is { Length: > 0 } prefix ? $"{prefix}-" : "";
+        return (translated, new Targets(streamPrefix));
+    }
+
+    private static ConfigKey GetSharedKey(string name)
+    {
+        var key = SinkKeys.Definition.Find(name)!;
+        return OtherDefaults.TryGetValue(key.Name, out var value) ? key with { Default = value } : key;
     }
 }

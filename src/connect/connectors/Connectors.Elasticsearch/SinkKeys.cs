@@ -68,10 +68,17 @@ internal static class SinkKeys
         [CaFile, "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.truststore.certificates"];
 
     /// <summary>The file among <see cref="PemKeys"/>.</summary>
-    public static IEnumerable<ConfigFile> FindCaFile(ConfigValues config, string prefix) =>
-        config.Settings.GetValueOrDefault(prefix + CaFile) is { Length: > 0 } path
-            ? [new(prefix + CaFile, path), new(prefix + CaFile, path.Trim())]
-            : [];
+    public static IEnumerable<ConfigFile> FindCaFile(ConfigValues config, string prefix)
+    {
+        var key = prefix + CaFile;
+        var path = config.Settings.GetValueOrDefault(key);
+        if (string.IsNullOrEmpty(path))
+        {
+            return [];
+        }
+
+        return [new(key, path), new(key, path.Trim())];
+    }
 
     public static ConfigDefinition Definition { get; } =
     [
@@ -80,9 +87,7 @@ internal static class SinkKeys
             "Where Elasticsearch or OpenSearch responds: http://host:9200,http://other:9200. The next one is used when one does not respond.")
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = Connector,
-            FindProblem = value => ((IReadOnlyList<string>)value) is { Count: > 0 } urls
-                ? urls.Select(WrongUrl).FirstOrDefault(problem => problem is not null)
-                : "It must name a server",
+            FindProblem = value => FindUrlProblem((IReadOnlyList<string>)value),
         },
         new(User, ConfigType.String, "The user's name.") { Group = Connector },
         new(Secret, ConfigType.Password, "The user's password.") { Group = Connector },
@@ -264,20 +269,51 @@ internal static class SinkKeys
 
     /// <param name="text">An address as users write it, possibly without http://.</param>
     /// <returns>The address with a trailing slash, and without user and password. Null if it is invalid.</returns>
-    public static Uri? AddressOf(string text) =>
-        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}", UriKind.Absolute, out var url)
-            && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps) && url.Host.Length > 0
-            ? new UriBuilder(url.Scheme, url.Host, url.Port, $"{url.AbsolutePath.TrimEnd('/')}/").Uri
-            : null;
+    public static Uri? AddressOf(string text)
+    {
+        var withScheme = text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}";
+        if (!Uri.TryCreate(withScheme, UriKind.Absolute, out var url))
+        {
+            return null;
+        }
 
-    private static string? WrongUrl(string text) => AddressOf(text) is null ? "An address looks like http://host:9200" : null;
+        var isHttp = url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps;
+        if (!isHttp || url.Host.Length == 0)
+        {
+            return null;
+        }
+
+        return new UriBuilder(url.Scheme, url.Host, url.Port, $"{url.AbsolutePath.TrimEnd('/')}/").Uri;
+    }
+
+    private static string? FindUrlProblem(IReadOnlyList<string> urls)
+    {
+        if (urls is not { Count: > 0 })
+        {
+            return "It must name a server";
+        }
+
+        return urls.Any(url => AddressOf(url) is null) ? "An address looks like http://host:9200" : null;
+    }
 
     private static string? WrongPart(string text)
     {
-        var plain = text.Replace(TopicVariable, "", StringComparison.Ordinal);
-        return text.Length > MaxPartLength ? $"It must be no longer than {MaxPartLength} characters"
-            : plain.Any(char.IsUpper) ? "It must be in lower case"
-            : plain.AsSpan().ContainsAny(NotInStreams) ? $"It must have none of the characters {NotInStreams}"
-            : null;
+        if (text.Length > MaxPartLength)
+        {
+            return $"It must be no longer than {MaxPartLength} characters";
+        }
+
+        var literalText = text.Replace(TopicVariable, "", StringComparison.Ordinal);
+        if (literalText.Any(char.IsUpper))
+        {
+            return "It must be in lower case";
+        }
+
+        if (literalText.AsSpan().ContainsAny(NotInStreams))
+        {
+            return $"It must have none of the characters {NotInStreams}";
+        }
+
+        return null;
     }
 }

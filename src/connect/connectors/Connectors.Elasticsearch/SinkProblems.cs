@@ -6,9 +6,15 @@ internal static class SinkProblems
     public static IEnumerable<ConfigProblem> Of(ConfigValues config)
     {
         var usesResources = !Is(config, SinkKeys.ResourceUsage, SinkKeys.Disabled);
-        var isStream = usesResources
-            ? config.GetString(SinkKeys.ResourceUsage).EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase)
-            : !Is(config, SinkKeys.StreamType, SinkKeys.None);
+        var isStream = !Is(config, SinkKeys.StreamType, SinkKeys.None);
+        if (usesResources)
+        {
+            isStream = config.GetString(SinkKeys.ResourceUsage).EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase);
+        }
+
+        var hasResourceMap = config.GetList(SinkKeys.ResourceMap).Count > 0;
+        var hasTlsSettings = config.Settings.Any(
+            setting => setting.Key.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal) && setting.Value?.Length > 0);
         return
         [
             .. Both(config, SinkKeys.User, SinkKeys.Secret),
@@ -20,7 +26,7 @@ internal static class SinkProblems
                 Is(config, SinkKeys.StreamType, SinkKeys.None) == Has(config, SinkKeys.StreamDataset), SinkKeys.StreamDataset,
                 $"{SinkKeys.StreamType} and {SinkKeys.StreamDataset} go together: set both or neither."),
             .. When(
-                usesResources != config.GetList(SinkKeys.ResourceMap).Count > 0, SinkKeys.ResourceMap,
+                usesResources != hasResourceMap, SinkKeys.ResourceMap,
                 $"{SinkKeys.ResourceUsage} and {SinkKeys.ResourceMap} go together: set both or neither."),
             .. When(
                 usesResources && Has(config, SinkKeys.StreamDataset), SinkKeys.StreamDataset,
@@ -45,9 +51,7 @@ internal static class SinkProblems
                 config.GetLong(SinkKeys.Buffered) < config.GetLong(SinkKeys.BatchSize) * config.GetLong(SinkKeys.InFlight), SinkKeys.Buffered,
                 $"It must be at least {SinkKeys.BatchSize} times {SinkKeys.InFlight}."),
             .. When(
-                !Is(config, SinkKeys.Protocol, SinkKeys.Ssl)
-                    && config.Settings.Any(setting => setting.Key.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal)
-                        && setting.Value?.Length > 0),
+                hasTlsSettings && !Is(config, SinkKeys.Protocol, SinkKeys.Ssl),
                 SinkKeys.Protocol,
                 $"It must be {SinkKeys.Ssl} for the settings that begin with {SinkKeys.TlsPrefix}."),
             .. ConfigChecks.ProblemsOf(SinkKeys.ResourceMap, () => CheckTopics(config, Targets.MapOf(config))),
@@ -72,6 +76,10 @@ internal static class SinkProblems
 
     private static ConfigProblem[] When(bool isWrong, string name, string problem) => isWrong ? [new ConfigProblem(name, problem)] : [];
 
-    private static ConfigProblem[] Both(ConfigValues config, string user, string secret) =>
-        When(Has(config, user) != Has(config, secret), Has(config, user) ? secret : user, $"{user} and {secret} go together: set both or neither.");
+    private static ConfigProblem[] Both(ConfigValues config, string user, string secret)
+    {
+        var hasUser = Has(config, user);
+        var missingKey = hasUser ? secret : user;
+        return When(hasUser != Has(config, secret), missingKey, $"{user} and {secret} go together: set both or neither.");
+    }
 }

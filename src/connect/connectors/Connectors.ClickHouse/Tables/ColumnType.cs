@@ -10,9 +10,9 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
 
     public static ColumnType Parse(string text)
     {
-        var begin = text.IndexOf('(');
-        var name = begin < 0 ? text : text[..begin];
-        var arguments = begin < 0 ? [] : Divide(text[(begin + 1)..^1]);
+        var parenthesis = text.IndexOf('(');
+        var name = parenthesis < 0 ? text : text[..parenthesis];
+        var arguments = parenthesis < 0 ? [] : Divide(text[(parenthesis + 1)..^1]);
         return name switch
         {
             // These wrappers say how a value is stored, not what type it has.
@@ -29,11 +29,15 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
     private static (string? Name, ColumnType Type) ParseElement(string text)
     {
         // "price Decimal(18, 4)" has a name, "Decimal(18, 4)" has none.
-        var quoted = text[0] == '`' ? text.IndexOf('`', 1) + 1 : 0;
-        var space = text.IndexOf(' ', quoted);
-        return space > 0 && (quoted > 0 || text.AsSpan(0, space).IndexOf('(') < 0)
-            ? (text[..space].Trim('`'), Parse(text[(space + 1)..]))
-            : (null, Parse(text));
+        var quoteEnd = text[0] == '`' ? text.IndexOf('`', 1) + 1 : 0;
+        var space = text.IndexOf(' ', quoteEnd);
+        var hasName = space > 0 && (quoteEnd > 0 || !text.AsSpan(0, space).Contains('('));
+        if (!hasName)
+        {
+            return (null, Parse(text));
+        }
+
+        return (text[..space].Trim('`'), Parse(text[(space + 1)..]));
     }
 
     /// <summary>Splits at commas outside parentheses and quotes.</summary>

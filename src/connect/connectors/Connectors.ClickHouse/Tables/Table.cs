@@ -27,7 +27,11 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
                 $"SELECT name, type FROM system.columns WHERE database = {Sql.Text(server.Database)} AND table = {Sql.Text(name)} AND default_kind "
                 + "NOT IN ('MATERIALIZED', 'ALIAS')",
                 cancellation);
-            table = columns.Count == 0 ? null : new Table(name, columns.ToDictionary(column => column[0], column => ColumnType.Parse(column[1])));
+            if (columns.Count > 0)
+            {
+                table = new Table(name, columns.ToDictionary(column => column[0], column => ColumnType.Parse(column[1])));
+            }
+
             _tables[name] = table;
         }
 
@@ -35,10 +39,13 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
     }
 
     /// <summary>Whether the order of rows has no meaning. In other tables, such as <c>ReplacingMergeTree</c>, the last row of a key wins.</summary>
-    public async Task<bool> KeepsAllRowsAsync(string name, CancellationToken cancellation) =>
-        await server.QueryAsync(
-            $"SELECT engine FROM system.tables WHERE database = {Sql.Text(server.Database)} AND name = {Sql.Text(name)}", cancellation)
-            is [["MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog"]];
+    public async Task<bool> KeepsAllRowsAsync(string name, CancellationToken cancellation)
+    {
+        var rows = await server.QueryAsync(
+            $"SELECT engine FROM system.tables WHERE database = {Sql.Text(server.Database)} AND name = {Sql.Text(name)}", cancellation);
+        return rows is [[var engine]]
+            && engine is "MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog";
+    }
 
     /// <summary>The materialized views of all databases.</summary>
     public async Task<List<MaterializedView>> ReadViewsAsync(CancellationToken cancellation)

@@ -6,10 +6,12 @@ internal static class TableCreator
     private const int MaxDigits = 38;
 
     /// <param name="hasMaps">Whether the server supports maps, dates before 1970, and times with fractions of a second.</param>
-    public static string StatementFor(string table, Schema schema, bool hasMaps) =>
-        $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} "
-        + $"({string.Join(", ", schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}"))}) ENGINE = "
-        + "MergeTree() ORDER BY tuple()";
+    public static string StatementFor(string table, Schema schema, bool hasMaps)
+    {
+        var columns = schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}");
+        return $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} ({string.Join(", ", columns)}) "
+            + "ENGINE = MergeTree() ORDER BY tuple()";
+    }
 
     private static string TypeOf(Schema schema, bool hasMaps)
     {
@@ -30,8 +32,8 @@ internal static class TableCreator
                 $"Map({TypeOf(key with { IsOptional = false }, hasMaps)}, {TypeOf(value, hasMaps)})",
             _ => "String",
         };
-        return schema.IsOptional && !type.StartsWith("Array", StringComparison.Ordinal) && !type.StartsWith("Map", StringComparison.Ordinal)
-            ? $"Nullable({type})"
-            : type;
+        var isCollection = type.StartsWith("Array", StringComparison.Ordinal)
+            || type.StartsWith("Map", StringComparison.Ordinal);
+        return schema.IsOptional && !isCollection ? $"Nullable({type})" : type;
     }
 }

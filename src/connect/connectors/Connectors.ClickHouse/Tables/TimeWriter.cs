@@ -15,20 +15,28 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     private readonly HashSet<string> _reported = [];
 
     /// <summary>Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they are.</summary>
-    /// <param name="wholeOf">Reads a value that is no time as a number.</param>
+    /// <param name="toInteger">Reads a value that is no time as a number.</param>
     /// <exception cref="DataException">The time is out of the column's range.</exception>
-    public string Write(string column, ColumnType type, object value, Func<object, BigInteger> wholeOf)
+    public string Write(string column, ColumnType type, object value, Func<object, BigInteger> toInteger)
     {
         var isDate = type.Name is "Date" or "Date32";
         var digits = type.Name == "DateTime64" ? int.Parse(type.Arguments[0], CultureInfo.InvariantCulture) : 0;
         WideTime time;
-        if (value is not string text)
+        if (value is WideTime wideTime)
         {
-            time = value as WideTime? ?? (isDate ? DateOf(wholeOf(value)) : TimeOf(wholeOf(value), digits));
+            time = wideTime;
+        }
+        else if (value is not string text)
+        {
+            var number = toInteger(value);
+            time = isDate ? DateOf(number) : TimeOf(number, digits);
         }
         else if (WideTime.TryParse(text, out time, out var offset))
         {
-            time -= isDate ? TimeSpan.Zero : offset ?? TimeSpan.Zero;
+            if (!isDate)
+            {
+                time -= offset ?? TimeSpan.Zero;
+            }
         }
         else if (DatePart().Match(text) is { Success: true, Value: not "0000-00-00" } date && !WideTime.TryParse(date.Value, out _, out _))
         {
@@ -41,7 +49,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
             return text;
         }
 
-        var format = isDate ? "" : $"'T'HH:mm:ss{(digits > 0 ? "." + new string('f', Math.Min(digits, 7)) : "")}'Z'";
+        var format = isDate ? "" : GetTimeFormat(digits);
         var (first, end) = RangeOf(type.Name, digits);
         var closest = new WideTime(Int128.Clamp(time.Ticks, first.Ticks, end.Ticks - 1));
         if (closest == time)
@@ -66,6 +74,13 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     [GeneratedRegex("^[0-9]{4}-[0-9]{2}-[0-9]{2}")]
     private static partial Regex DatePart();
 
+    private static string GetTimeFormat(int digits)
+    {
+        const int MaxFractionDigits = 7;
+        var fraction = digits > 0 ? "." + new string('f', Math.Min(digits, MaxFractionDigits)) : "";
+        return $"'T'HH:mm:ss{fraction}'Z'";
+    }
+
     /// <summary>JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.</summary>
     private static WideTime DateOf(BigInteger number) =>
         BigInteger.Abs(number) > MaxDays ? WideTime.OfMilliseconds((long)number) : WideTime.OfDays((int)number);
@@ -74,9 +89,15 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     /// Reads numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses. A number too large for the seconds of
     /// a DateTime is in milliseconds, as in JSON without a schema.
     /// </summary>
-    private static WideTime TimeOf(BigInteger number, int digits) => digits > 0 || number <= uint.MaxValue
-        ? new WideTime((Int128)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits)))
-        : WideTime.OfMilliseconds((long)number);
+    private static WideTime TimeOf(BigInteger number, int digits)
+    {
+        if (digits > 0 || number <= uint.MaxValue)
+        {
+            return new WideTime((Int128)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits)));
+        }
+
+        return WideTime.OfMilliseconds((long)number);
+    }
 
     /// <returns>The end is exclusive.</returns>
     private (WideTime First, WideTime End) RangeOf(string type, int digits) => type switch

@@ -9,10 +9,10 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>Writes values in <c>JSONEachRow</c> as the types of their columns require.</summary>
 /// <remarks>The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused here.</remarks>
 /// <param name="namesElements">Whether the server reads tuples whose elements have names as objects: newer ones do.</param>
-/// <param name="tellClamped">See <see cref="TimeWriter"/>.</param>
-internal sealed class ValueWriter(bool namesElements, Action<string, string>? tellClamped = null)
+/// <param name="reportClamped">See <see cref="TimeWriter"/>.</param>
+internal sealed class ValueWriter(bool namesElements, Action<string, string>? reportClamped = null)
 {
-    private readonly TimeWriter _times = new(isNewServer: namesElements, tellClamped);
+    private readonly TimeWriter _times = new(isNewServer: namesElements, reportClamped);
 
     /// <summary>For values whose column does not give their parts a type.</summary>
     private static readonly PlainJson Untyped = new()
@@ -93,22 +93,12 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
                 json.WriteBooleanValue(value as bool? ?? !IntegerOf(value).IsZero);
                 break;
             case "Float32" or "Float64" or "BFloat16":
-                var number = value is string text ? double.Parse(text, CultureInfo.InvariantCulture)
-                    : value is BigDecimal exact ? double.Parse(exact.ToString(), CultureInfo.InvariantCulture)
-                    : Convert.ToDouble(value, CultureInfo.InvariantCulture);
-                if (type.Name != "Float64" && double.IsFinite(number) && float.IsInfinity((float)number))
-                {
-                    throw new DataException($"{TextOf(value)} is too large.");
-                }
-
-                json.WriteRawValue(
-                    double.IsNaN(number) ? "\"nan\""
-                        : double.IsInfinity(number) ? (number > 0 ? "\"inf\"" : "\"-inf\"")
-                        : value is float single ? single.ToString("R", CultureInfo.InvariantCulture)
-                        : number.ToString("R", CultureInfo.InvariantCulture));
+                WriteFloat(json, type, value);
                 break;
             case "Decimal" or "Decimal32" or "Decimal64" or "Decimal128" or "Decimal256":
-                json.WriteRawValue(DecimalOf(value).WithScale(int.Parse(type.Arguments[^1], CultureInfo.InvariantCulture)).ToString());
+                var exact = DecimalOf(value);
+                var scale = int.Parse(type.Arguments[^1], CultureInfo.InvariantCulture);
+                json.WriteRawValue(exact.WithScale(scale).ToString());
                 break;
             case "DateTime" or "DateTime32" or "DateTime64" or "Date" or "Date32":
                 json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, IntegerOf));
@@ -122,11 +112,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
             default:
                 if (RangeOf(type.Name) is { } range)
                 {
-                    var whole = IntegerOf(value);
-                    json.WriteRawValue(
-                        whole >= range.Least && whole <= range.Max
-                            ? whole.ToString(CultureInfo.InvariantCulture)
-                            : throw new DataException($"{whole} is not between {range.Least} and {range.Max}."));
+                    WriteInteger(json, IntegerOf(value), range.Min, range.Max);
                 }
                 else
                 {
@@ -137,12 +123,47 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
         }
     }
 
+    private static void WriteInteger(Utf8JsonWriter json, BigInteger number, BigInteger min, BigInteger max)
+    {
+        if (number < min || number > max)
+        {
+            throw new DataException($"{number} is not between {min} and {max}.");
+        }
+
+        json.WriteRawValue(number.ToString(CultureInfo.InvariantCulture));
+    }
+
+    private static void WriteFloat(Utf8JsonWriter json, ColumnType type, object value)
+    {
+        var number = value switch
+        {
+            string text => double.Parse(text, CultureInfo.InvariantCulture),
+            BigDecimal exact => double.Parse(exact.ToString(), CultureInfo.InvariantCulture),
+            _ => Convert.ToDouble(value, CultureInfo.InvariantCulture),
+        };
+        if (type.Name != "Float64" && double.IsFinite(number) && float.IsInfinity((float)number))
+        {
+            throw new DataException($"{TextOf(value)} is too large.");
+        }
+
+        var literal = number switch
+        {
+            double.NaN => "\"nan\"",
+            double.PositiveInfinity => "\"inf\"",
+            double.NegativeInfinity => "\"-inf\"",
+            _ when value is float single => single.ToString("R", CultureInfo.InvariantCulture),
+            _ => number.ToString("R", CultureInfo.InvariantCulture),
+        };
+        json.WriteRawValue(literal);
+    }
+
     private void WriteTuple(Utf8JsonWriter json, string column, ColumnType type, Schema? schema, object value)
     {
         var isObject = namesElements && type.Parts[0].Name is not null;
         var list = value as IReadOnlyList<object?>;
         var fields = FieldsOf(value)?.ToDictionary();
-        if (list is null ? fields is null : list.Count != type.Parts.Count)
+        var fitsTuple = list is null ? fields is not null : list.Count == type.Parts.Count;
+        if (!fitsTuple)
         {
             throw Mismatch(value);
         }
@@ -165,7 +186,8 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
 
             // Unnamed elements are looked up by their number, starting at 1.
             var key = name ?? (index + 1).ToString(CultureInfo.InvariantCulture);
-            Write(json, column, part, PartOf(schema, key), list is not null ? list[index] : fields!.GetValueOrDefault(key));
+            var element = list is not null ? list[index] : fields!.GetValueOrDefault(key);
+            Write(json, column, part, PartOf(schema, key), element);
         }
 
         if (isObject)
@@ -206,10 +228,15 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
     }
 
     /// <summary>The text of a value that needs its schema, because it is or may contain a time that .NET's types cannot hold.</summary>
-    private static string? TextWith(Schema? schema, object value) =>
-        schema?.Type is SchemaType.Array or SchemaType.Map ? Untyped.ToText(schema, value)
-            : LogicalTypes.IsWide(schema, value) ? Untyped.ToText(schema, value).Trim('"')
-            : null;
+    private static string? TextWith(Schema? schema, object value)
+    {
+        if (schema?.Type is SchemaType.Array or SchemaType.Map)
+        {
+            return Untyped.ToText(schema, value);
+        }
+
+        return LogicalTypes.IsWide(schema, value) ? Untyped.ToText(schema, value).Trim('"') : null;
+    }
 
     private static string TextOf(object value) => value switch
     {
@@ -245,8 +272,8 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
         bool flag => flag ? 1 : 0,
         string text => BigInteger.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         BigDecimal exact => exact.WithScale(0).Unscaled,
-        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number == Math.Truncate(number) =>
-            new BigInteger(number),
+        float number when number == Math.Truncate(number) => new BigInteger((double)number),
+        double number when number == Math.Truncate(number) => new BigInteger(number),
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToUnixTimeMilliseconds(),
         DateOnly day => day.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => (long)time.ToTimeSpan().TotalMilliseconds,
@@ -254,16 +281,23 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
     };
 
     /// <returns>Null if the type is not an integer type.</returns>
-    private static (BigInteger Least, BigInteger Max)? RangeOf(string type)
+    private static (BigInteger Min, BigInteger Max)? RangeOf(string type)
     {
         var isUnsigned = type.StartsWith("UInt", StringComparison.Ordinal);
-        if (!(isUnsigned || type.StartsWith("Int", StringComparison.Ordinal))
-            || !int.TryParse(type.AsSpan(isUnsigned ? 4 : 3), NumberStyles.None, CultureInfo.InvariantCulture, out var bits))
+        var prefix = isUnsigned ? "UInt" : "Int";
+        if (!type.StartsWith(prefix, StringComparison.Ordinal)
+            || !int.TryParse(type.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var bits))
         {
             return null;
         }
 
-        return isUnsigned ? (0, BigInteger.Pow(2, bits) - 1) : (-BigInteger.Pow(2, bits - 1), BigInteger.Pow(2, bits - 1) - 1);
+        if (isUnsigned)
+        {
+            return (0, BigInteger.Pow(2, bits) - 1);
+        }
+
+        var limit = BigInteger.Pow(2, bits - 1);
+        return (-limit, limit - 1);
     }
 
     private static DataException Mismatch(object value) => new($"A value of the type {value.GetType().Name} does not fit.");

@@ -30,8 +30,9 @@ internal static class DocumentValues
 
     /// <summary>The engines' default format for dates first tries a number as a year: four digits, or a sign and up to ten.</summary>
     /// <remarks>
-    /// These forms are no years. Unlike ISO 8601, they also suit the format epoch_millis and fields of numbers, so no existing mapping has to
-    /// change. A decimal place does not do for the long ones: an update or a pipeline rewrites them with an exponent, which no date format reads.
+    /// The forms written here cannot be mistaken for years. Unlike ISO 8601, they also suit the format epoch_millis and
+    /// numeric fields, so no existing mapping has to change. Long numbers get leading zeros instead of a decimal place:
+    /// an update or a pipeline would rewrite a decimal with an exponent, which no date format reads.
     /// </remarks>
     private static void WriteMilliseconds(Utf8JsonWriter json, long milliseconds)
     {

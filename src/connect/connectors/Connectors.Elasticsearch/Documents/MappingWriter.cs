@@ -13,7 +13,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
     private const string TemplatePrefix = "milena ";
 
     /// <summary>
-    /// The engines' default reads 1999, a time in the second second of a day, as a year. The first format is also the one that they print.
+    /// The engines' default format reads 1999 (00:00:01.999) as a year. The engines print times in the first format.
     /// </summary>
     private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
 
@@ -29,26 +29,32 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         var templates = new JsonObject();
         foreach (var present in JsonNode.Parse(indices)!.AsObject().Select(index => index.Value?["mappings"]).OfType<JsonObject>())
         {
-            var known = present[Templates]?.AsArray().SelectMany(template => template!.AsObject()).ToList() ?? [];
-            if (present.Any(setting => setting.Key is not (Properties or Templates))
-                || known.Exists(template => !template.Key.StartsWith(TemplatePrefix, StringComparison.Ordinal)))
+            var existingTemplates = present[Templates]?.AsArray().SelectMany(template => template!.AsObject()).ToList() ?? [];
+            var isCustomized = present.Any(setting => setting.Key is not (Properties or Templates))
+                || existingTemplates.Exists(template => !template.Key.StartsWith(TemplatePrefix, StringComparison.Ordinal));
+            if (isCustomized)
             {
                 return null;
             }
 
             RemoveMapped(wanted, present);
-            known.ForEach(template => templates[template.Key] = template.Value!.DeepClone());
+            foreach (var (name, template) in existingTemplates)
+            {
+                templates[name] = template!.DeepClone();
+            }
         }
 
         var knownCount = templates.Count;
         AddTemplates(templates, schema, "", isInMap: false);
-        if (templates.Count > knownCount)
+        var hasNewTemplates = templates.Count > knownCount;
+        if (hasNewTemplates)
         {
             // The list replaces the server's, so it has the known templates too.
             wanted[Templates] = new JsonArray([.. templates.Select(template => new JsonObject { [template.Key] = template.Value!.DeepClone() })]);
         }
 
-        return templates.Count > knownCount || wanted[Properties]!.AsObject().Count > 0 ? JsonSerializer.SerializeToUtf8Bytes(wanted) : null;
+        var needsUpdate = hasNewTemplates || wanted[Properties]!.AsObject().Count > 0;
+        return needsUpdate ? JsonSerializer.SerializeToUtf8Bytes(wanted) : null;
     }
 
     private static void RemoveMapped(JsonObject wanted, JsonObject present)
@@ -56,8 +62,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         var fields = wanted[Properties]!.AsObject();
         foreach (var (name, field) in fields.ToList())
         {
-            // The server stores a name with dots as nested objects.
-            if (name.Split('.').Aggregate((JsonNode?)present, (outer, part) => outer?[Properties]?[part]) is not JsonObject mapped)
+            if (FindFieldMapping(present, name) is not { } mapped)
             {
                 continue;
             }
@@ -75,6 +80,18 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         }
     }
 
+    private static JsonObject? FindFieldMapping(JsonObject mapping, string name)
+    {
+        // The server stores a name with dots as nested objects.
+        JsonNode? node = mapping;
+        foreach (var part in name.Split('.'))
+        {
+            node = node?[Properties]?[part];
+        }
+
+        return node as JsonObject;
+    }
+
     private bool IsObject(Schema schema) => compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
 
     /// <returns>Null for a value without fields.</returns>
@@ -86,12 +103,26 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         _ => null,
     };
 
-    // Arrays need no mapping of their own: any field in these engines may have several values.
-    private JsonObject MappingOf(Schema schema) =>
-        schema.Type == SchemaType.Array ? MappingOf(schema.ValueSchema!)
-        : IsObject(schema) ? new JsonObject { ["type"] = "object" }
-        : FieldsOf(schema) is { } fields ? new JsonObject { [Properties] = MappingOf(fields) }
-        : TypeOf(schema);
+    private JsonObject MappingOf(Schema schema)
+    {
+        // Arrays need no mapping of their own: any field in these engines may have several values.
+        if (schema.Type == SchemaType.Array)
+        {
+            return MappingOf(schema.ValueSchema!);
+        }
+
+        if (IsObject(schema))
+        {
+            return new JsonObject { ["type"] = "object" };
+        }
+
+        if (FieldsOf(schema) is { } fields)
+        {
+            return new JsonObject { [Properties] = MappingOf(fields) };
+        }
+
+        return TypeOf(schema);
+    }
 
     private JsonObject MappingOf(IReadOnlyList<Field> fields) =>
         new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)MappingOf(field.Schema))));
@@ -107,7 +138,8 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         {
             foreach (var field in fields)
             {
-                AddTemplates(templates, field.Schema, path.Length == 0 ? field.Name : $"{path}.{field.Name}", isInMap || IsObject(schema));
+                var fieldPath = path.Length == 0 ? field.Name : $"{path}.{field.Name}";
+                AddTemplates(templates, field.Schema, fieldPath, isInMap || IsObject(schema));
             }
         }
         else if (isInMap)

@@ -50,15 +50,16 @@ internal sealed class OperationFactory
     public Operation? Make(SinkRecord record, string target)
     {
         // Keys are not used as ids in a data stream, which would keep only the first document with each id.
-        var hasKey = !_isStream && !_ignoresKeys && !_keylessTopics.Contains(record.Topic) && !_keylessTopics.Contains(record.Origin.Topic);
+        var hasKey = !_isStream && !IsKeyIgnored(record);
         if (record.IsTombstone)
         {
             return _onNull switch
             {
                 SinkKeys.Ignore => null,
+                SinkKeys.Delete when hasKey && record.Key is not null =>
+                    Write(record, "delete", target, IdOf(record.Key), VersionOf(record), members: null),
                 // Without a key, there is no document to delete: no other record has the same id.
-                SinkKeys.Delete =>
-                    hasKey && record.Key is not null ? Write(record, "delete", target, IdOf(record.Key), VersionOf(record), null) : null,
+                SinkKeys.Delete => null,
                 _ => throw new DataException($"The record has no value. {SinkKeys.OnNull} can be '{SinkKeys.Ignore}' or '{SinkKeys.Delete}'."),
             };
         }
@@ -67,11 +68,40 @@ internal sealed class OperationFactory
             ?? throw new DataException(
                 "The value has no fields, and a document needs some. Its converter must bring them, "
                 + "as org.apache.kafka.connect.json.JsonConverter does.");
-        var id = _hasGeneratedIds ? null
-            : hasKey ? IdOf(record.Key)
-            // Use the original topic: a transform may have merged several topics, whose offsets overlap.
-            : string.Create(CultureInfo.InvariantCulture, $"{record.Origin.Topic}+{record.Origin.Partition}+{record.Origin.Offset}");
-        return Write(record, _isUpsert ? "update" : _isStream ? "create" : "index", target, id, hasKey ? VersionOf(record) : null, members);
+        var id = ChooseId(record, hasKey);
+        var version = hasKey ? VersionOf(record) : null;
+        return Write(record, ChooseAction(), target, id, version, members);
+    }
+
+    private bool IsKeyIgnored(SinkRecord record) =>
+        _ignoresKeys || _keylessTopics.Contains(record.Topic) || _keylessTopics.Contains(record.Origin.Topic);
+
+    private string ChooseAction()
+    {
+        if (_isUpsert)
+        {
+            return "update";
+        }
+
+        return _isStream ? "create" : "index";
+    }
+
+    /// <returns>Null if the server generates the id.</returns>
+    private string? ChooseId(SinkRecord record, bool hasKey)
+    {
+        if (_hasGeneratedIds)
+        {
+            return null;
+        }
+
+        if (hasKey)
+        {
+            return IdOf(record.Key);
+        }
+
+        // Use the original topic: a transform may have merged several topics, whose offsets overlap.
+        var origin = record.Origin;
+        return string.Create(CultureInfo.InvariantCulture, $"{origin.Topic}+{origin.Partition}+{origin.Offset}");
     }
 
     private static string IdOf(object? key)
@@ -84,10 +114,17 @@ internal sealed class OperationFactory
                 $"The record has no key to be the document's id. {SinkKeys.IgnoreKey}=true takes the topic, partition and offset instead."),
             _ => throw new DataException($"A key that is a {key.GetType().Name} cannot be a document's id: it must be a text or a whole number."),
         };
-        return id.Length == 0 ? throw new DataException("The key is empty, and cannot be a document's id.")
-            : Encoding.UTF8.GetByteCount(id) > MaxIdLength
-                ? throw new DataException($"The key has more than {MaxIdLength} bytes, and cannot be a document's id.")
-            : id;
+        if (id.Length == 0)
+        {
+            throw new DataException("The key is empty, and cannot be a document's id.");
+        }
+
+        if (Encoding.UTF8.GetByteCount(id) > MaxIdLength)
+        {
+            throw new DataException($"The key has more than {MaxIdLength} bytes, and cannot be a document's id.");
+        }
+
+        return id;
     }
 
     /// <returns>Null if the connector sets no version: documents of data streams are never replaced, and upserts use the server's versions.</returns>
@@ -104,11 +141,13 @@ internal sealed class OperationFactory
         }
 
         var value = record.Headers.LastOrDefault(header => header.Name == _versionHeader)?.Value;
-        return long.TryParse(
-            value is byte[] bytes ? Encoding.UTF8.GetString(bytes) : JavaText.Of(value), NumberStyles.None, CultureInfo.InvariantCulture,
-            out var version)
-            ? version
-            : throw new DataException($"The header '{_versionHeader}' has no whole number to be the document's version.");
+        var text = value is byte[] bytes ? Encoding.UTF8.GetString(bytes) : JavaText.Of(value);
+        if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version))
+        {
+            throw new DataException($"The header '{_versionHeader}' has no whole number to be the document's version.");
+        }
+
+        return version;
     }
 
     private Operation Write(

@@ -22,9 +22,11 @@ internal sealed class Targets
         var usage = config.GetString(SinkKeys.ResourceUsage);
         var type = config.GetString(SinkKeys.StreamType);
         AreMade = usage.Equals(SinkKeys.Disabled, StringComparison.OrdinalIgnoreCase);
-        _streamPrefix = AreMade && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase)
-            ? $"{type.ToLowerInvariant()}-{config.GetString(SinkKeys.StreamDataset)}-"
-            : null;
+        if (AreMade && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase))
+        {
+            _streamPrefix = $"{type.ToLowerInvariant()}-{config.GetString(SinkKeys.StreamDataset)}-";
+        }
+
         _streamNamespace = config.GetString(SinkKeys.StreamNamespace);
         AreStreams = _streamPrefix is not null || usage.EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase);
     }
@@ -94,7 +96,11 @@ internal sealed class Targets
         }
 
         name = Shorten(name, MaxNameLength);
-        name = name is ['-' or '_', .. var rest] ? rest : name;
+        if (name.StartsWith('-') || name.StartsWith('_'))
+        {
+            name = name[1..];
+        }
+
         return name switch
         {
             "" => throw new DataException($"No index can have the name '{topic}'."),

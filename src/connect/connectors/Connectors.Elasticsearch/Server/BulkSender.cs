@@ -59,11 +59,11 @@ internal sealed class BulkSender(SearchServer server)
     private static byte[] Join(IReadOnlyList<Operation> operations)
     {
         var body = new byte[operations.Sum(operation => operation.Lines.Length)];
-        var at = 0;
+        var position = 0;
         foreach (var operation in operations)
         {
-            operation.Lines.CopyTo(body, at);
-            at += operation.Lines.Length;
+            operation.Lines.CopyTo(body, position);
+            position += operation.Lines.Length;
         }
 
         return body;
@@ -84,17 +84,17 @@ internal sealed class BulkSender(SearchServer server)
             throw new ConnectException($"{server.Name} responds to {operations.Count} operations with {items.GetArrayLength()} results.");
         }
 
-        var again = new List<Operation>();
-        var documents = new HashSet<(string, string?)>();
+        var operationsToRetry = new List<Operation>();
+        var retriedDocuments = new HashSet<(string, string?)>();
         var reason = "";
         foreach (var (operation, item) in operations.Zip(items.EnumerateArray()))
         {
             var result = item.EnumerateObject().First().Value;
             var error = result.TryGetProperty("error", out var found) ? ItemError.Read(found) : null;
-            if (operation.Id is not null && documents.Contains((operation.Target, operation.Id)))
+            if (operation.Id is not null && retriedDocuments.Contains((operation.Target, operation.Id)))
             {
                 // An earlier operation on this document is retried, so repeat this one after it to keep their order.
-                again.Add(operation);
+                operationsToRetry.Add(operation);
             }
             else if (error?.FindVersionOfUnknownFork(operation.Record) is { } version)
             {
@@ -109,8 +109,8 @@ internal sealed class BulkSender(SearchServer server)
             }
             else if (error.IsConflict || HttpRetry.IsTemporary(result.GetProperty("status").GetInt32()))
             {
-                again.Add(operation);
-                documents.Add((operation.Target, operation.Id));
+                operationsToRetry.Add(operation);
+                retriedDocuments.Add((operation.Target, operation.Id));
                 reason = error.ToString();
             }
             else if (error.IsMalformed)
@@ -123,7 +123,7 @@ internal sealed class BulkSender(SearchServer server)
             }
         }
 
-        return (again, reason);
+        return (operationsToRetry, reason);
     }
 
     private JsonDocument ParseResponse(byte[] body)

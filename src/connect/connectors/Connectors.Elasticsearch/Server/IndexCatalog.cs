@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Creates missing indices and data streams, and maps the fields of records that they lack.</summary>
-/// <param name="tell">Receives a note about an index, for the connector's status.</param>
-internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigValues config, Action<string, string?> tell)
+/// <param name="reportStatus">Receives a note about an index, for the connector's status.</param>
+internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigValues config, Action<string, string?> reportStatus)
 {
     private const int TemplatePriority = 200;
 
@@ -19,7 +19,8 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
     {
         if (!_present.Contains(target))
         {
-            if ((await SendAsync(HttpMethod.Head, Uri.EscapeDataString(target), null, cancellation)).Status == HttpStatusCode.NotFound)
+            var response = await SendAsync(HttpMethod.Head, Uri.EscapeDataString(target), null, cancellation);
+            if (response.Status == HttpStatusCode.NotFound)
             {
                 await CreateAsync(target, cancellation);
             }
@@ -28,13 +29,17 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         }
 
         // Without a schema, the server infers the mapping from the first documents.
-        if (record.ValueSchema is { Type: SchemaType.Struct } schema && !_ignoresSchemas && !_schemalessTopics.Contains(record.Topic)
-            && !_schemalessTopics.Contains(record.Origin.Topic) && !_mapped.Contains((target, schema)))
+        if (record.ValueSchema is { Type: SchemaType.Struct } schema
+            && !IsSchemaIgnored(record)
+            && !_mapped.Contains((target, schema)))
         {
             await MapAsync(target, schema, cancellation);
             _mapped.Add((target, schema));
         }
     }
+
+    private bool IsSchemaIgnored(SinkRecord record) =>
+        _ignoresSchemas || _schemalessTopics.Contains(record.Topic) || _schemalessTopics.Contains(record.Origin.Topic);
 
     private async Task CreateAsync(string target, CancellationToken cancellation)
     {
@@ -44,7 +49,8 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             throw new ConnectException($"{server.Name} has no '{target}', which the settings name for a topic.");
         }
 
-        var path = $"{(targets.AreStreams ? "_data_stream/" : "")}{Uri.EscapeDataString(target)}";
+        var pathPrefix = targets.AreStreams ? "_data_stream/" : "";
+        var path = pathPrefix + Uri.EscapeDataString(target);
         var response = await SendAsync(HttpMethod.Put, path, null, cancellation);
         if (targets.AreStreams && response.Reason.Contains("no matching index template", StringComparison.Ordinal))
         {
@@ -53,7 +59,10 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
                 new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
             response = await SendAsync(
                 HttpMethod.Put, $"_index_template/{Uri.EscapeDataString(target)}-connector-data-stream-template", template, cancellation);
-            response = response.IsSuccess ? await SendAsync(HttpMethod.Put, path, null, cancellation) : response;
+            if (response.IsSuccess)
+            {
+                response = await SendAsync(HttpMethod.Put, path, null, cancellation);
+            }
         }
 
         // Another task may have been faster.
@@ -68,9 +77,17 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         var path = $"{Uri.EscapeDataString(target)}/_mapping";
         var compactsMaps = config.GetBoolean(SinkKeys.CompactMaps);
         var writer = new MappingWriter(compactsMaps, formatsTimes: true);
-        var mapping = !targets.AreStreams && await SendAsync(HttpMethod.Get, path, null, cancellation) is { IsSuccess: true } present
-            ? writer.WriteMissing(schema, present.Body)
-            : writer.Write(schema);
+        byte[]? mapping;
+        if (targets.AreStreams)
+        {
+            mapping = writer.Write(schema);
+        }
+        else
+        {
+            var current = await SendAsync(HttpMethod.Get, path, null, cancellation);
+            mapping = current.IsSuccess ? writer.WriteMissing(schema, current.Body) : writer.Write(schema);
+        }
+
         if (mapping is null)
         {
             return;
@@ -83,11 +100,13 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             response = await SendAsync(HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: false).Write(schema), cancellation);
         }
 
-        tell(
-            $"mapping of {target}",
-            response.IsSuccess
-                ? null
-                : $"The schema of the records does not become the mapping of '{target}', which the server makes of the documents: {response.Reason}");
+        string? problem = null;
+        if (!response.IsSuccess)
+        {
+            problem = $"The schema of the records does not become the mapping of '{target}', which the server makes of the documents: {response.Reason}";
+        }
+
+        reportStatus($"mapping of {target}", problem);
     }
 
     private Task<Response> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancellation) =>

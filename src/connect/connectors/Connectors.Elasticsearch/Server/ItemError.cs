@@ -38,23 +38,34 @@ internal sealed partial record ItemError(string Type, string Reason)
     {
         var reason = TextOf(error, "reason");
         // The reason why a value is wrong is in the nested cause.
-        return new ItemError(
-            TextOf(error, "type"),
-            error.TryGetProperty("caused_by", out var cause) && cause.ValueKind == JsonValueKind.Object
-                ? $"{reason}: {TextOf(cause, "reason")}"
-                : reason)
+        if (error.TryGetProperty("caused_by", out var cause) && cause.ValueKind == JsonValueKind.Object)
         {
-            IsFromProcessor = error.TryGetProperty("header", out var header) && header.ValueKind == JsonValueKind.Object
-                && TextOf(header, "processor_type") is not ("" or "pipeline"),
-        };
+            reason = $"{reason}: {TextOf(cause, "reason")}";
+        }
+
+        var isFromProcessor = error.TryGetProperty("header", out var header)
+            && header.ValueKind == JsonValueKind.Object
+            && TextOf(header, "processor_type") is not ("" or "pipeline");
+        return new ItemError(TextOf(error, "type"), reason) { IsFromProcessor = isFromProcessor };
     }
 
     /// <returns>The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.</returns>
-    public long? FindVersionOfUnknownFork(SinkRecord record) =>
-        IsConflict && Versions().Match(Reason) is { Success: true, Groups: var versions }
-        && NumberOf(versions["given"]) == record.Origin.Offset && record.History.LacksForkOf(NumberOf(versions["current"]))
-            ? NumberOf(versions["current"])
-            : null;
+    public long? FindVersionOfUnknownFork(SinkRecord record)
+    {
+        if (!IsConflict)
+        {
+            return null;
+        }
+
+        var match = Versions().Match(Reason);
+        if (!match.Success || NumberOf(match.Groups["given"]) != record.Origin.Offset)
+        {
+            return null;
+        }
+
+        var currentVersion = NumberOf(match.Groups["current"]);
+        return record.History.LacksForkOf(currentVersion) ? currentVersion : null;
+    }
 
     public override string ToString() => $"{Type}: {Reason}";
 

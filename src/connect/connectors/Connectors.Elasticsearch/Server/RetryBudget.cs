@@ -10,13 +10,16 @@ internal sealed class RetryBudget(int retries, TimeSpan backoff)
     /// <exception cref="ConnectException">The retries are used up.</exception>
     public async Task PauseAsync(string reason, Exception? cause, TimeSpan retryAfter, CancellationToken cancellation)
     {
-        if (_failures++ == retries)
+        var isExhausted = _failures == retries;
+        _failures++;
+        if (isExhausted)
         {
-            throw new ConnectException(_failures == 1 ? reason : $"{reason} It was tried {_failures} times.", cause);
+            var message = _failures == 1 ? reason : $"{reason} It was tried {_failures} times.";
+            throw new ConnectException(message, cause);
         }
 
-        var least = Math.Min(retryAfter.Ticks, HttpRetry.MaxBackoff.Ticks);
-        var longest = Math.Min(HttpRetry.Backoff(backoff, _failures).Ticks, HttpRetry.MaxBackoff.Ticks);
-        await Task.Delay(TimeSpan.FromTicks(Math.Max(least, Random.Shared.NextInt64(longest))), cancellation);
+        var minTicks = Math.Min(retryAfter.Ticks, HttpRetry.MaxBackoff.Ticks);
+        var backoffTicks = Math.Min(HttpRetry.Backoff(backoff, _failures).Ticks, HttpRetry.MaxBackoff.Ticks);
+        await Task.Delay(TimeSpan.FromTicks(Math.Max(minTicks, Random.Shared.NextInt64(backoffTicks))), cancellation);
     }
 }

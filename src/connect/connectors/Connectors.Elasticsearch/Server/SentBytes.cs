@@ -12,9 +12,9 @@ internal sealed class SentBytes(ReadOnlyMemory<byte> bytes, Action partSent) : H
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
     {
-        for (var at = 0; at < bytes.Length; at += MaxPartLength)
+        for (var position = 0; position < bytes.Length; position += MaxPartLength)
         {
-            await stream.WriteAsync(bytes.Slice(at, Math.Min(MaxPartLength, bytes.Length - at)), cancellationToken);
+            await stream.WriteAsync(bytes.Slice(position, Math.Min(MaxPartLength, bytes.Length - position)), cancellationToken);
             partSent();
         }
     }
