@@ -50,7 +50,8 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
                         throw new DataException($"{_block.Length} bytes follow the last value of its block.");
                     }
 
-                    if (++_number > _readBefore)
+                    _number++;
+                    if (_number > _readBefore)
                     {
                         record = new FileRecord(_number, length, _values.Schema, value);
                         return true;
@@ -78,8 +79,9 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
             }
 
             _container ??= ReadHeader();
-            while (_number == _lastOfBlock && _container.ReadBlock() is var (count, packed))
+            while (_number == _lastOfBlock && _container.ReadBlock() is { } block)
             {
+                var (count, packed) = block;
                 _lastOfBlock += count;
                 try
                 {
@@ -92,7 +94,11 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
                 catch (DataException e)
                 {
                     // The count may be what is damaged, and the block must not vanish unreported.
-                    _lastOfBlock += count == 0 ? 1 : 0;
+                    if (count == 0)
+                    {
+                        _lastOfBlock++;
+                    }
+
                     LeaveBlock(e);
                 }
             }
@@ -117,10 +123,11 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
         /// <summary>Counts the rest of the block as bad records. Values have no lengths, so none can be found behind a bad one.</summary>
         private void LeaveBlock(DataException cause)
         {
-            var bad = new DataException($"{file.Name}, record {_number + 1}: {cause.Message}", cause);
+            var error = new DataException($"{file.Name}, record {_number + 1}: {cause.Message}", cause);
             while (_number < _lastOfBlock)
             {
-                badRecords.Add(bad, ++_number);
+                _number++;
+                badRecords.Add(error, _number);
             }
         }
     }

@@ -18,41 +18,46 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : F
         {
             if (_pending != 0)
             {
-                (buffer[written++], _pending) = (_pending, 0);
+                buffer[written++] = _pending;
+                _pending = 0;
                 continue;
             }
 
             // An escape has two bytes, so both must be in the buffer.
-            if (_end - _start < 2 && !Fill() && _start == _end)
+            if (_end - _start < 2)
+            {
+                Fill();
+            }
+
+            if (_start == _end)
             {
                 break;
             }
 
-            var letter = _input[_start++];
-            if (letter == escape && _isQuoted && _start < _end && (_input[_start] == quote || _input[_start] == escape))
+            var character = _input[_start++];
+            if (character == escape && _isQuoted && IsNextByteEscapable())
             {
-                letter = _input[_start++];
-                _pending = letter == quote ? quote : (byte)0;
+                character = _input[_start++];
+                _pending = character == quote ? quote : (byte)0;
             }
-            else if (letter == quote)
+            else if (character == quote)
             {
                 _isQuoted = !_isQuoted;
             }
 
-            buffer[written++] = letter;
+            buffer[written++] = character;
         }
 
         return written;
     }
 
-    /// <returns>False at the end of the input.</returns>
-    private bool Fill()
+    private bool IsNextByteEscapable() => _start < _end && (_input[_start] == quote || _input[_start] == escape);
+
+    private void Fill()
     {
         _input.AsSpan(_start, _end - _start).CopyTo(_input);
-        _end = _end - _start;
+        _end -= _start;
         _start = 0;
-        var read = Inner.Read(_input.AsSpan(_end));
-        _end += read;
-        return read > 0;
+        _end += Inner.Read(_input.AsSpan(_end));
     }
 }

@@ -32,41 +32,12 @@ internal sealed class CellReader(DateNotations dates)
         var sign = type.Point;
         return (schema.Name, schema.Type) switch
         {
-            (LogicalTypes.Date, _) => (ReadOnlySpan<byte> cell, out object? value) =>
-            {
-                var isDate = dates.TryParse(type.Spelling, cell, out var time);
-                value = DateOnly.FromDateTime(time);
-                return isDate;
-            }
-            ,
-            (LogicalTypes.Timestamp, _) => (ReadOnlySpan<byte> cell, out object? value) =>
-            {
-                var isTime = dates.TryParse(type.Spelling, cell, out var time);
-                value = time;
-                return isTime;
-            }
-            ,
-            (LogicalTypes.Time, _) => (ReadOnlySpan<byte> cell, out object? value) =>
-            {
-                var isTime = TimeOnly.TryParse(Encoding.UTF8.GetString(cell), CultureInfo.InvariantCulture, out var time);
-                value = time;
-                return isTime;
-            }
-            ,
+            (LogicalTypes.Date, _) => ReadDate,
+            (LogicalTypes.Timestamp, _) => ReadTimestamp,
+            (LogicalTypes.Time, _) => ReadTime,
             (LogicalTypes.Decimal, _) => DecimalOf(sign, LogicalTypes.ScaleOf(schema)),
-            (_, SchemaType.String) when type.Spelling is not null => (ReadOnlySpan<byte> cell, out object? value) =>
-            {
-                var isTime = dates.TryParse(type.Spelling, cell, out var time);
-                value = time.ToString(type.Kind == CellKind.Date ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
-                return isTime;
-            }
-            ,
-            (_, SchemaType.String) => (ReadOnlySpan<byte> cell, out object? value) =>
-            {
-                value = Encoding.UTF8.GetString(cell);
-                return true;
-            }
-            ,
+            (_, SchemaType.String) when type.Spelling is not null => ReadDateAsIsoText,
+            (_, SchemaType.String) => ReadText,
             (_, SchemaType.Boolean) => ReadBoolean,
             (_, SchemaType.Int8) => WholeOf(sign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
             (_, SchemaType.Int16) => WholeOf(sign, short.MinValue, short.MaxValue, number => (short)number),
@@ -76,26 +47,82 @@ internal sealed class CellReader(DateNotations dates)
             (_, SchemaType.Float64) => NumberOf(sign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
+
+        bool ReadDate(ReadOnlySpan<byte> cell, out object? value)
+        {
+            var isDate = dates.TryParse(type.Spelling, cell, out var time);
+            value = DateOnly.FromDateTime(time);
+            return isDate;
+        }
+
+        bool ReadTimestamp(ReadOnlySpan<byte> cell, out object? value)
+        {
+            var isTime = dates.TryParse(type.Spelling, cell, out var time);
+            value = time;
+            return isTime;
+        }
+
+        bool ReadDateAsIsoText(ReadOnlySpan<byte> cell, out object? value)
+        {
+            var isTime = dates.TryParse(type.Spelling, cell, out var time);
+            var format = type.Kind == CellKind.Date ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'";
+            value = time.ToString(format, CultureInfo.InvariantCulture);
+            return isTime;
+        }
     }
 
     /// <summary>Explains why a cell was not read. The result follows the quoted cell in a message.</summary>
-    public string ExplainFailure(Schema schema, ReadOnlySpan<byte> cell) =>
-        cell is [(byte)'"' or (byte)'\'', .., var last] && last == cell[0]
-            ? $"whose quotes are read as part of it. {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes."
-        : schema.Name is LogicalTypes.Date or LogicalTypes.Timestamp ? dates.ExplainFailure(cell)
-        : $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types"
-            + (cell.ContainsAny(".,"u8) && NumberNotation.ShapesOf(cell) != 0 ? $", and {CsvConfig.Point} about the decimal sign." : ".");
+    public string ExplainFailure(Schema schema, ReadOnlySpan<byte> cell)
+    {
+        var isQuoted = cell is [(byte)'"' or (byte)'\'', .., var last] && last == cell[0];
+        if (isQuoted)
+        {
+            return $"whose quotes are read as part of it. {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes.";
+        }
+
+        if (schema.Name is LogicalTypes.Date or LogicalTypes.Timestamp)
+        {
+            return dates.ExplainFailure(cell);
+        }
+
+        var mayHaveDecimalSign = cell.ContainsAny(".,"u8) && NumberNotation.ShapesOf(cell) != 0;
+        var ending = mayHaveDecimalSign ? $", and {CsvConfig.Point} about the decimal sign." : ".";
+        return $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types{ending}";
+    }
 
     /// <summary>Explains why a cell keeps its column from having the type of the other cells.</summary>
     /// <remarks>Only STRING is offered: with another type, the same cell may be a bad record.</remarks>
     public static string ExplainMismatch(ColumnGuess cells, Example misfit, DateNotations dates)
     {
         var text = Encoding.UTF8.GetBytes(misfit.Text);
-        var (kind, isOfKind) = cells.Usual == cells.Numbers ? ("number", NumberNotation.ShapesOf(NumberNotation.WithPlainMinus(text)) != 0)
-            : cells.Usual == cells.Dates ? ("date", dates.Match(dates.All, text) != 0)
-            : ("boolean", false);
-        return $"{misfit} is {(isOfKind ? $"spelled differently from the {kind}s above it" : $"no plain {kind}")}. "
-            + $"Change such cells, or declare the column as STRING in {SchemaConfig.Value}";
+        var kind = "boolean";
+        var isOfKind = false;
+        if (cells.Usual == cells.Numbers)
+        {
+            kind = "number";
+            isOfKind = NumberNotation.ShapesOf(NumberNotation.WithPlainMinus(text)) != 0;
+        }
+        else if (cells.Usual == cells.Dates)
+        {
+            kind = "date";
+            isOfKind = dates.Match(dates.All, text) != 0;
+        }
+
+        var problem = isOfKind ? $"spelled differently from the {kind}s above it" : $"no plain {kind}";
+        return $"{misfit} is {problem}. Change such cells, or declare the column as STRING in {SchemaConfig.Value}";
+    }
+
+    private static bool ReadTime(ReadOnlySpan<byte> cell, out object? value)
+    {
+        var isTime = TimeOnly.TryParse(Encoding.UTF8.GetString(cell), CultureInfo.InvariantCulture, out var time);
+        value = time;
+        return isTime;
+    }
+
+    private static bool ReadText(ReadOnlySpan<byte> cell, out object? value)
+    {
+        value = Encoding.UTF8.GetString(cell);
+        return true;
     }
 
     private static bool ReadBoolean(ReadOnlySpan<byte> cell, out object? value)
@@ -115,11 +142,7 @@ internal sealed class CellReader(DateNotations dates)
     private static TryRead WholeOf(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
-        cell = NumberNotation.WithPlainMinus(cell);
-        Span<byte> plain = stackalloc byte[MaxNumberLength];
-        if (!NumberNotation.TryParseWhole(cell, out var number)
-            && !(cell.Length <= MaxNumberLength && NumberNotation.TryNormalize(cell, sign, plain, out var length, out _)
-                && NumberNotation.TryParseWhole(plain[..length], out number)))
+        if (!TryParseInteger(NumberNotation.WithPlainMinus(cell), sign, out var number))
         {
             return false;
         }
@@ -133,6 +156,19 @@ internal sealed class CellReader(DateNotations dates)
         return true;
     };
 
+    private static bool TryParseInteger(ReadOnlySpan<byte> cell, char sign, out long number)
+    {
+        if (NumberNotation.TryParseWhole(cell, out number))
+        {
+            return true;
+        }
+
+        Span<byte> normalized = stackalloc byte[MaxNumberLength];
+        return cell.Length <= MaxNumberLength
+            && NumberNotation.TryNormalize(cell, sign, normalized, out var length, out _)
+            && NumberNotation.TryParseWhole(normalized[..length], out number);
+    }
+
     /// <param name="convert">Returns null for a number beyond the range of the type.</param>
     private static TryRead NumberOf(char sign, Func<double, object?> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
@@ -145,9 +181,9 @@ internal sealed class CellReader(DateNotations dates)
     {
         value = null;
         cell = NumberNotation.WithPlainMinus(cell);
-        Span<byte> plain = stackalloc byte[MaxNumberLength];
-        if (cell.Length > MaxNumberLength || !NumberNotation.TryNormalize(cell, sign, plain, out var length, out _)
-            || !BigDecimal.TryParse(Encoding.ASCII.GetString(plain[..length]), out var number))
+        Span<byte> normalized = stackalloc byte[MaxNumberLength];
+        if (cell.Length > MaxNumberLength || !NumberNotation.TryNormalize(cell, sign, normalized, out var length, out _)
+            || !BigDecimal.TryParse(Encoding.ASCII.GetString(normalized[..length]), out var number))
         {
             return false;
         }

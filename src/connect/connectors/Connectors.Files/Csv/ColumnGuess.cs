@@ -39,7 +39,10 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     private Example? _code;
     private bool _hasOtherThanCodes;
 
-    private FormatChoice _true, _false, _mark;
+    // How the column spells true, false and a missing value.
+    private FormatChoice _true;
+    private FormatChoice _false;
+    private FormatChoice _mark;
 
     public Tally Booleans { get; } = new();
 
@@ -60,7 +63,19 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     public Example? TrailingMinus { get; private set; }
 
     /// <summary>A cell such as 4.00638E+12 among whole numbers of that length: a code that a spreadsheet has rounded.</summary>
-    public Example? Rounded => !_hasOtherNumbers && _shortened is var (cell, digits) && (_lengths >> digits & 1) != 0 ? cell : null;
+    public Example? Rounded
+    {
+        get
+        {
+            if (_hasOtherNumbers || _shortened is not { } shortened)
+            {
+                return null;
+            }
+
+            var hasIntegerOfSameLength = ((_lengths >> shortened.Digits) & 1) != 0;
+            return hasIntegerOfSameLength ? shortened.Cell : null;
+        }
+    }
 
     /// <summary>A cell such as 2310009E13 in a column with only such cells and whole numbers. No program writes numbers that way.</summary>
     public Example? Code => _hasOtherThanCodes ? null : _code;
@@ -84,13 +99,29 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     public bool IsText => !(Booleans.IsAll || Numbers.IsAll || Dates.IsAll);
 
     /// <summary>The kind of most cells; null for a column of texts.</summary>
-    public Tally? Usual => Booleans.IsMajority ? Booleans : Numbers.IsMajority ? Numbers : Dates.IsMajority ? Dates : null;
+    public Tally? Usual
+    {
+        get
+        {
+            if (Booleans.IsMajority)
+            {
+                return Booleans;
+            }
+
+            if (Numbers.IsMajority)
+            {
+                return Numbers;
+            }
+
+            return Dates.IsMajority ? Dates : null;
+        }
+    }
 
     /// <summary>The decimal sign, if only one fits all numbers.</summary>
-    public char? Point => !IsEvidence(Numbers) ? null : _shapes switch
+    public char? Point => _shapes switch
     {
-        NumberShapes.Point => '.',
-        NumberShapes.Comma => ',',
+        NumberShapes.Point when IsEvidence(Numbers) => '.',
+        NumberShapes.Comma when IsEvidence(Numbers) => ',',
         _ => null,
     };
 
@@ -102,7 +133,16 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     public DateNotation? SpellingOf(DateOrder? order) => IsEvidence(Dates) ? spellings.Choose(_spellings, order) : null;
 
     /// <param name="point">The decimal sign; null for either.</param>
-    public bool HasFractions(char? point) => (_fractions & point switch { '.' => NumberShapes.Point, ',' => NumberShapes.Comma, _ => _shapes }) != 0;
+    public bool HasFractions(char? point)
+    {
+        var shapes = point switch
+        {
+            '.' => NumberShapes.Point,
+            ',' => NumberShapes.Comma,
+            _ => _shapes,
+        };
+        return (_fractions & shapes) != 0;
+    }
 
     public NumberStyle StyleOf(char point) => point == ',' ? _commaStyle : _pointStyle;
 
@@ -139,7 +179,9 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     {
         var other = new ColumnGuess(spellings, rules);
         other.Add(cell, 0);
-        return (Numbers.IsAll && other.Numbers.IsAll) || (Dates.IsAll && other.Dates.IsAll) || (Booleans.IsAll && other.Booleans.IsAll);
+        return (Numbers.IsAll && other.Numbers.IsAll)
+            || (Dates.IsAll && other.Dates.IsAll)
+            || (Booleans.IsAll && other.Booleans.IsAll);
     }
 
     public void Add(ReadOnlySpan<byte> cell, long line)
@@ -157,23 +199,34 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
         }
 
         First ??= Example.Of(cell, line);
-        Fit? known = cell.Length > MaxValueLength ? Fit.No
-            : cell is [(byte)'#', .., (byte)'!' or (byte)'?' or (byte)'#'] || !cell.ContainsAnyExcept(Punctuation) ? Fit.Placeholder
-            : null;
+        var commonFit = FindCommonFit(cell);
         if (Booleans.IsOpen)
         {
-            Booleans.Add(known ?? AddBoolean(cell, line), cell, line);
+            Booleans.Add(commonFit ?? AddBoolean(cell, line), cell, line);
         }
 
         if (Numbers.IsOpen)
         {
-            Numbers.Add(known ?? AddNumber(cell, line), cell, line);
+            Numbers.Add(commonFit ?? AddNumber(cell, line), cell, line);
         }
 
         if (Dates.IsOpen)
         {
-            Dates.Add(known ?? AddDate(cell, line), cell, line);
+            Dates.Add(commonFit ?? AddDate(cell, line), cell, line);
         }
+    }
+
+    /// <returns>The fit of a cell that is the same for all kinds of value; null if the cell must be parsed.</returns>
+    private static Fit? FindCommonFit(ReadOnlySpan<byte> cell)
+    {
+        if (cell.Length > MaxValueLength)
+        {
+            return Fit.No;
+        }
+
+        var isSpreadsheetError = cell is [(byte)'#', .., (byte)'!' or (byte)'?' or (byte)'#'];
+        var isPlaceholder = isSpreadsheetError || !cell.ContainsAnyExcept(Punctuation);
+        return isPlaceholder ? Fit.Placeholder : null;
     }
 
     /// <summary>
@@ -181,16 +234,19 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// </summary>
     private bool IsEvidence(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
 
-    /// <param name="word">Of at most five letters, so that its spellings have different sums.</param>
+    /// <param name="word">At most five letters long, so that different spellings have different hashes.</param>
     private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)
     {
-        var letters = 0;
+        var hash = 0;
         foreach (var letter in word)
         {
-            letters = (letters * 61) + letter;
+            hash = (hash * 61) + letter;
         }
 
-        OtherWord ??= choice.Accepts(letters) ? null : Example.Of(word, line);
+        if (OtherWord is null && !choice.Accepts(hash))
+        {
+            OtherWord = Example.Of(word, line);
+        }
     }
 
     private Fit AddBoolean(ReadOnlySpan<byte> cell, long line)
@@ -200,7 +256,8 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
             return Fit.No;
         }
 
-        AddWord(ref value ? ref _true : ref _false, cell, line);
+        ref var spelling = ref value ? ref _true : ref _false;
+        AddWord(ref spelling, cell, line);
         return Fit.Yes;
     }
 
@@ -227,17 +284,36 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
         if (shapes.HasFlag(NumberShapes.Whole) && NumberNotation.TryParseWhole(number, out var whole))
         {
             Least = Math.Min(Least, whole);
-            TrailingMinus ??= cell[^1] == '-' ? Example.Of(cell, line) : null;
+            if (cell[^1] == '-')
+            {
+                TrailingMinus ??= Example.Of(cell, line);
+            }
+
             _lengths |= 1UL << number.Length;
-            return Fit.Yes;
+        }
+        else
+        {
+            AddFormattedNumber(cell, number, shapes, line);
         }
 
+        return Fit.Yes;
+    }
+
+    /// <summary>Records a number that is not a plain integer.</summary>
+    private void AddFormattedNumber(ReadOnlySpan<byte> cell, ReadOnlySpan<byte> number, NumberShapes shapes, long line)
+    {
         var isCode = cell.Trim("0123456789"u8) is [(byte)'E' or (byte)'e'];
         _hasOtherThanCodes |= !isCode;
-        _code ??= isCode && char.IsAsciiDigit((char)cell[1]) ? Example.Of(cell, line) : null;
-        if (number is [.., (byte)'E', (byte)'+', (byte)'1', >= (byte)'1' and <= (byte)'9' and var power])
+        if (_code is null && isCode && char.IsAsciiDigit((char)cell[1]))
         {
-            _shortened ??= (Example.Of(cell, line), 11 + power - '0');
+            _code = Example.Of(cell, line);
+        }
+
+        // The short form ends with E+11 to E+19.
+        if (number is [.., (byte)'E', (byte)'+', (byte)'1', >= (byte)'1' and <= (byte)'9'])
+        {
+            var exponent = 10 + (number[^1] - '0');
+            _shortened ??= (Example.Of(cell, line), Digits: exponent + 1);
         }
         else
         {
@@ -249,10 +325,11 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
             _fractions |= NumberNotation.FractionsOf(number);
             HasSpaces |= NumberNotation.HasSpaces(number);
             Formatted ??= Example.Of(cell, line);
-            Ambiguous ??= shapes == (NumberShapes.Point | NumberShapes.Comma) && number.ContainsAny(".,"u8) ? Example.Of(cell, line) : null;
+            if (shapes == (NumberShapes.Point | NumberShapes.Comma) && number.ContainsAny(".,"u8))
+            {
+                Ambiguous ??= Example.Of(cell, line);
+            }
         }
-
-        return Fit.Yes;
     }
 
     private Fit AddDate(ReadOnlySpan<byte> cell, long line)

@@ -47,14 +47,27 @@ internal sealed class ColumnTypes(
         if (cells.IsText)
         {
             // Digits that are no number are a code, such as a postal code, and are meant as text.
-            return cells.Usual is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit)
-                ? AsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates))
-                : CellType.Text;
+            if (cells.Usual is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit))
+            {
+                return AsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates));
+            }
+
+            return CellType.Text;
         }
 
-        var type = cells.Booleans.IsAll ? new CellType(CellKind.Boolean) : cells.Numbers.IsAll ? OfNumbers(cells) : OfDates(cells);
-        var loss = type.Kind == CellKind.Text ? null : FindLoss(cells, type);
-        return loss is null ? type : type with { Doubt = type.Doubt is null ? loss : $"{type.Doubt} It {loss}" };
+        var type = cells switch
+        {
+            { Booleans.IsAll: true } => new CellType(CellKind.Boolean),
+            { Numbers.IsAll: true } => OfNumbers(cells),
+            _ => OfDates(cells),
+        };
+        if (type.Kind == CellKind.Text || FindLoss(cells, type) is not { } loss)
+        {
+            return type;
+        }
+
+        var warning = type.Doubt is null ? loss : $"{type.Doubt} It {loss}";
+        return type with { Doubt = warning };
     }
 
     /// <summary>Decides how a column is parsed when the user's schema gives its type.</summary>
@@ -73,8 +86,10 @@ internal sealed class ColumnTypes(
 
         // Files with semicolons usually have a decimal comma. Assume one if the field's type agrees: 1,250 in a field with decimals, or 1.250 in a
         // field of whole numbers.
-        var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && cells.Ambiguous?.Text.Contains(',') == !isWhole;
-        var sign = cells.Point ?? _point ?? (prefersComma ? ',' : '.');
+        var typeSuggestsComma = cells.Ambiguous is { } number && number.Text.Contains(',') != isWhole;
+        var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && typeSuggestsComma;
+        var defaultSign = prefersComma ? ',' : '.';
+        var sign = cells.Point ?? _point ?? defaultSign;
         return new CellType(CellKind.Number, sign, Doubt: WarningFor(cells, sign));
     }
 
@@ -87,7 +102,10 @@ internal sealed class ColumnTypes(
         return found.Count == 1 ? found[0] : null;
     }
 
-    /// <summary>A notice that the values do not give the texts back. The column keeps its type, which earlier files may have too.</summary>
+    /// <summary>
+    /// Warns if the original texts cannot be restored from the parsed values. The column keeps its type, which earlier
+    /// files may have too.
+    /// </summary>
     private string? FindLoss(ColumnGuess cells, CellType type)
     {
         var (values, cell) = type.Kind switch
@@ -98,9 +116,13 @@ internal sealed class ColumnTypes(
             _ when schemas.Types != FieldTypes.Plain && cells.DateStyle.Precise is { } precise => ("milliseconds in UTC", precise),
             _ => ("times in UTC", cells.DateStyle.Irregular),
         };
-        return (cell ?? cells.OtherWord) is { } lost
-            ? $"is read as {values}, which do not keep how {lost} is written. To keep the texts, declare it as STRING in {SchemaConfig.Value}."
-            : null;
+        var lost = cell ?? cells.OtherWord;
+        if (lost is null)
+        {
+            return null;
+        }
+
+        return $"is read as {values}, which do not keep how {lost} is written. To keep the texts, declare it as STRING in {SchemaConfig.Value}.";
     }
 
     private CellType OfNumbers(ColumnGuess cells)
@@ -120,7 +142,8 @@ internal sealed class ColumnTypes(
             return AsText($"{code} is more likely a code than a power of ten. {SchemaConfig.Value} decides");
         }
 
-        var sign = cells.Point ?? _point ?? (table.Dialect.Separator == ',' ? '.' : null);
+        char? defaultSign = table.Dialect.Separator == ',' ? '.' : null;
+        var sign = cells.Point ?? _point ?? defaultSign;
         var hasFractions = rules == ReadingRules.First || cells.HasFractions(sign);
         if (cells.HasSpaces && !hasFractions)
         {
@@ -128,19 +151,32 @@ internal sealed class ColumnTypes(
             return AsText($"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
         }
 
-        return sign is { } known
-            ? new CellType(hasFractions ? CellKind.Number : CellKind.Whole, known, Doubt: WarningFor(cells, known))
-            : AsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
+        if (sign is null)
+        {
+            return AsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
                 + $"{CsvConfig.Point} decides");
+        }
+
+        var kind = hasFractions ? CellKind.Number : CellKind.Whole;
+        return new CellType(kind, sign.Value, Doubt: WarningFor(cells, sign.Value));
     }
 
-    private string? WarningFor(ColumnGuess cells, char sign) =>
-        cells.Ambiguous is { } number && (cells.Point ?? _point) is null
-            ? $"has numbers such as {number}, and no cell shows whether these are decimals or thousands. "
-                + $"They are read as {(number.Text.Contains(sign) ? "decimals" : "thousands")}: {CsvConfig.Point} decides."
-        : cells.TrailingMinus is { } negative && schemas.Value is null
-            ? $"has {negative}, which is read as a negative number and may be a code: {SchemaConfig.Value} decides."
-        : null;
+    private string? WarningFor(ColumnGuess cells, char sign)
+    {
+        if (cells.Ambiguous is { } number && (cells.Point ?? _point) is null)
+        {
+            var reading = number.Text.Contains(sign) ? "decimals" : "thousands";
+            return $"has numbers such as {number}, and no cell shows whether these are decimals or thousands. "
+                + $"They are read as {reading}: {CsvConfig.Point} decides.";
+        }
+
+        if (cells.TrailingMinus is { } negative && schemas.Value is null)
+        {
+            return $"has {negative}, which is read as a negative number and may be a code: {SchemaConfig.Value} decides.";
+        }
+
+        return null;
+    }
 
     private CellType OfDates(ColumnGuess cells)
     {
@@ -149,10 +185,14 @@ internal sealed class ColumnTypes(
             return AsText($"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
         }
 
-        var doubt = spelling.HasShortYear && !schemas.Dates.IsGiven(spelling)
-            ? $"has no year of four digits in {cells.First}. It is read as {spelling.Format}, with years from 1950 to 2049: "
-                + $"{SchemaConfig.DateFormats} decides."
-            : null;
-        return new CellType(spelling.HasTime ? CellKind.Timestamp : CellKind.Date, Spelling: spelling, Doubt: doubt);
+        string? warning = null;
+        if (spelling.HasShortYear && !schemas.Dates.IsGiven(spelling))
+        {
+            warning = $"has no year of four digits in {cells.First}. It is read as {spelling.Format}, with years from 1950 to 2049: "
+                + $"{SchemaConfig.DateFormats} decides.";
+        }
+
+        var kind = spelling.HasTime ? CellKind.Timestamp : CellKind.Date;
+        return new CellType(kind, Spelling: spelling, Doubt: warning);
     }
 }

@@ -95,7 +95,7 @@ internal static class CsvConfig
         {
             Importance = ConfigImportance.Low,
             Group = Group,
-            FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null,
+            FindProblem = FindCharsetProblem,
         },
         new(CaseSensitive, ConfigType.Boolean, "Whether names in the header must have the letter case of the schema.")
         {
@@ -113,7 +113,7 @@ internal static class CsvConfig
         {
             Importance = ConfigImportance.Low,
             Group = Group,
-            FindProblem = value => CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma",
+            FindProblem = FindDecimalSignProblem,
         },
     ];
 
@@ -125,6 +125,12 @@ internal static class CsvConfig
         _ when byte.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number < 128 => (char)number,
         _ => null,
     };
+
+    private static string? FindCharsetProblem(object value) =>
+        Encodings.Find((string)value) is null ? "There is no such character set" : null;
+
+    private static string? FindDecimalSignProblem(object value) =>
+        CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma";
 
     private static string? FindCharacterProblem(object value) =>
         CharacterOf((string)value) is null ? NoAscii : null;

@@ -20,6 +20,8 @@ internal sealed record CsvDialect(
     /// <summary>Whether what stands outside of quotes is left out.</summary>
     public bool HasStrictQuotes { get; init; }
 
+    private string WhitespaceCharacters => Separator == '\t' ? " " : " \t";
+
     /// <param name="malformed">Called before the reader returns a row whose quotes are wrong.</param>
     public CsvReader Open(OpenedFile file, Action<CsvMalformedRecord>? malformed = null)
     {
@@ -44,7 +46,11 @@ internal sealed record CsvDialect(
     /// <summary>The text in the form of RFC 4180, which the parser reads.</summary>
     public Stream Translate(Stream text)
     {
-        text = Escape == '\0' ? text : new BackslashStream(text, (byte)Escape, (byte)Quote);
+        if (Escape != '\0')
+        {
+            text = new BackslashStream(text, (byte)Escape, (byte)Quote);
+        }
+
         return HasStrictQuotes ? new StrictQuotesStream(text, (byte)Separator, (byte)Quote, HasLineBreaks) : text;
     }
 
@@ -56,7 +62,7 @@ internal sealed record CsvDialect(
         Mode = HasQuotes ? CsvMode.Rfc4180 : CsvMode.NoEscape,
         AllowLineBreaksInQuotes = HasLineBreaks,
         TrimWhitespace = TrimsSpaces && Separator != ' ',
-        WhitespaceCharacters = Separator == '\t' ? " " : " \t",
+        WhitespaceCharacters = WhitespaceCharacters,
         MaxRecordSize = MaxRowLength,
         TrackLineNumbers = true,
         Encoding = Encoding.UTF8,
@@ -65,15 +71,19 @@ internal sealed record CsvDialect(
 
     private void SkipLines(Stream text)
     {
-        for (var left = SkippedLines; left > 0;)
+        var remaining = SkippedLines;
+        while (remaining > 0)
         {
-            var letter = text.ReadByte();
-            if (letter < 0)
+            var character = text.ReadByte();
+            if (character < 0)
             {
                 return;
             }
 
-            left -= letter == LineEnd ? 1 : 0;
+            if (character == LineEnd)
+            {
+                remaining--;
+            }
         }
     }
 }

@@ -13,9 +13,10 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
     {
         var table = new CsvExaminer(file, settings, schemas).Examine(cancellation);
         var layout = CsvLayout.Of(file, table, settings, schemas);
-        var doubts = layout.Warnings.Count > 0 ? string.Join(' ', layout.Warnings) : null;
-        notes.Report(file.Name, doubts);
-        if (!isTolerant && (table.Problem is not null || schemas.Value is not null || layout.Clock is not null))
+        var warnings = layout.Warnings.Count > 0 ? string.Join(' ', layout.Warnings) : null;
+        notes.Report(file.Name, warnings);
+        var mayHaveBadRows = table.Problem is not null || schemas.Value is not null || layout.Clock is not null;
+        if (!isTolerant && mayHaveBadRows)
         {
             // Nothing is sent from a file with a bad row, so that the corrected file creates no duplicates.
             try
@@ -31,10 +32,10 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
                     cancellation.ThrowIfCancellationRequested();
                 }
             }
-            catch (DataException e) when (doubts is not null)
+            catch (DataException e) when (warnings is not null)
             {
                 // This error replaces the file's notices in the status. Add them to its message, because a wrong guess may have caused it.
-                throw new DataException($"{e.Message} {doubts}", e);
+                throw new DataException($"{e.Message} {warnings}", e);
             }
         }
 

@@ -32,23 +32,31 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
             first = Reconsider(sample, first, guess, settings.HasHeader == true);
         }
 
-        var firstBefore = begun is null ? -1 : sample.RowsBefore(begun.Line) - (begun.HasNames ? 1 : 0);
-        var isOverridden = settings.SkippedLines is not null || (settings.HasHeader is not null && settings.HasHeader != begun?.HasNames);
-        if (firstBefore >= 0 && firstBefore < rows.Count && !isOverridden)
+        var storedFirst = -1;
+        if (begun is not null)
         {
-            first = firstBefore;
+            var headerRows = begun.HasNames ? 1 : 0;
+            storedFirst = sample.RowsBefore(begun.Line) - headerRows;
         }
 
-        var doubts = new List<string>();
+        var isHeaderOverridden = settings.HasHeader is not null && settings.HasHeader != begun?.HasNames;
+        var isOverridden = settings.SkippedLines is not null || isHeaderOverridden;
+        if (storedFirst >= 0 && storedFirst < rows.Count && !isOverridden)
+        {
+            first = storedFirst;
+        }
+
+        var warnings = new List<string>();
         if (sample.Starts.Take(first).Where((_, at) => Filled(rows[at]) > 0).FirstOrDefault() is { } title)
         {
             var lines = sample.Starts[first].Line - 1;
-            doubts.Add($"{(lines == 1 ? "Line 1 is" : $"Lines 1 to {lines} are")} left out as a title, from '{title.Text}', "
+            var subject = lines == 1 ? "Line 1 is" : $"Lines 1 to {lines} are";
+            warnings.Add($"{subject} left out as a title, from '{title.Text}', "
                 + $"as with {CsvConfig.SkippedLines}={lines}.");
         }
 
         var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
-        if (settings.HasHeader is null && first == firstBefore && hasHeader != begun!.HasNames)
+        if (settings.HasHeader is null && first == storedFirst && hasHeader != begun!.HasNames)
         {
             hasHeader = begun.HasNames;
             isSure = false;
@@ -56,22 +64,30 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
 
         if (!isSure)
         {
-            doubts.Add($"Its first row, '{sample.Starts[first].Text}', may be names or data, and is taken for "
-                + $"{(hasHeader ? "the names of the columns" : "data")}: {CsvConfig.Header} decides.");
+            var reading = hasHeader ? "the names of the columns" : "data";
+            warnings.Add($"Its first row, '{sample.Starts[first].Text}', may be names or data, and is taken for "
+                + $"{reading}: {CsvConfig.Header} decides.");
         }
 
         if (!hasHeader)
         {
-            return new CsvHeader(first, [.. Enumerable.Repeat("", sample.Width)], HasNames: false, doubts);
+            return new CsvHeader(first, [.. Enumerable.Repeat("", sample.Width)], HasNames: false, warnings);
         }
 
-        var names = rows[first].Select(name => Spaces().Replace(name, " ")).ToList();
-        var below = rows.Skip(first + 1).Where(row => Filled(row) > 0).ToList();
-        if (names.Count == sample.Width - 1 && below.Any(row => row.Length == sample.Width && row[^1].Length > 0)
-            && (rules == ReadingRules.First || HaveRowNames(sample, below)))
+        var names = ReadColumnNames(sample, first, rules, warnings);
+        return new CsvHeader(first + 1, names, HasNames: true, warnings);
+    }
+
+    private static List<string> ReadColumnNames(CsvSample sample, int headerRow, ReadingRules rules, List<string> warnings)
+    {
+        var names = sample.Rows[headerRow].Select(name => Spaces().Replace(name, " ")).ToList();
+        var dataRows = sample.Rows.Skip(headerRow + 1).Where(row => Filled(row) > 0).ToList();
+        var lacksOneName = names.Count == sample.Width - 1
+            && dataRows.Any(row => row.Length == sample.Width && row[^1].Length > 0);
+        if (lacksOneName && (rules == ReadingRules.First || HaveRowNames(sample, dataRows)))
         {
             names.Insert(0, "");
-            doubts.Add("Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
+            warnings.Add("Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
                 + "and the header for the cells behind it. Give every column a name if that is wrong.");
         }
 
@@ -80,7 +96,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
             names.Add("");
         }
 
-        return new CsvHeader(first + 1, names, HasNames: true, doubts);
+        return names;
     }
 
     /// <summary>Counts the rows above the table: empty rows, and titles that fill at most half as many cells as a usual row.</summary>
@@ -88,11 +104,11 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     {
         var rows = sample.Rows;
         var filled = rows.Where(row => row.Length == sample.Width).Select(Filled).Where(count => count > 0).Order().ToList();
-        var usual = filled.Count == 0 ? 0 : filled[filled.Count / 2];
-        var titles = rows.Take(MaxTitles)
-            .TakeWhile(row => Filled(row) == 0 || (settings.SkippedLines is null && usual >= 2 && Filled(row) * 2 <= usual))
-            .Count();
+        var median = filled.Count == 0 ? 0 : filled[filled.Count / 2];
+        var titles = rows.Take(MaxTitles).TakeWhile(row => Filled(row) == 0 || IsTitle(row)).Count();
         return titles == MaxTitles ? 0 : titles;
+
+        bool IsTitle(string[] row) => settings.SkippedLines is null && median >= 2 && Filled(row) * 2 <= median;
     }
 
     /// <summary>Corrects the result of <see cref="CountTitles"/>, which only counts filled cells, by looking at what the cells contain.</summary>
@@ -102,22 +118,79 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         var rows = sample.Rows;
         var wider = Enumerable.Range(first, Math.Min(MaxWideTitles + 1, rows.Count - first))
             .FirstOrDefault(at => Filled(rows[at]) > Filled(rows[first]), -1);
-        if (wider >= 0 && rows[wider].Length <= sample.Width && rows[first][0].Length > 0 && !guess.HasKnownNames(rows[first])
-            && !guess.LacksFields(rows[wider]) && !HasUnnamedColumn() && guess.Of(rows, wider) is var found and not (false, true)
-            && (found == (true, true) || Filled(rows[wider - 1]) == 0 || guess.IsDateline(rows[first])))
+        if (wider >= 0 && IsWideTitle(sample, first, wider, guess, isHeaderGiven))
         {
             return wider;
         }
 
-        // The last "title" may be the header: commas in unquoted cells give the rows of data many more cells than the header has.
-        var isHeader = first > 0 && sample.Dialect.Separator == ',' && rows[first - 1] is { Length: > 1 } above && Filled(above) == above.Length
-            && !guess.IsDateline(above) && !guess.LacksFields(above) && guess.Of(rows, first) is var below and not (true, true)
-            && (!below.IsHeader || (guess.Of(rows, first - 1) == (true, true) && !HeaderGuess.HasYears(rows[first])));
-        return isHeader ? first - 1 : first;
+        return IsLastTitleHeader(sample, first, guess) ? first - 1 : first;
+    }
+
+    /// <summary>Whether the first row is another title, and a wider row below it is the header.</summary>
+    private static bool IsWideTitle(CsvSample sample, int first, int wider, HeaderGuess guess, bool isHeaderGiven)
+    {
+        var rows = sample.Rows;
+        var firstRow = rows[first];
+        var widerRow = rows[wider];
+        if (widerRow.Length > sample.Width || firstRow[0].Length == 0)
+        {
+            return false;
+        }
+
+        if (guess.HasKnownNames(firstRow) || guess.LacksFields(widerRow) || HasUnnamedColumn())
+        {
+            return false;
+        }
+
+        var (isHeader, isSure) = guess.Of(rows, wider);
+        if (isSure)
+        {
+            return isHeader;
+        }
+
+        var followsEmptyRow = Filled(rows[wider - 1]) == 0;
+        return followsEmptyRow || guess.IsDateline(firstRow);
 
         // The first row may be a header that leaves a column without a name. Like a title, it then has fewer filled cells than the rows below.
-        bool HasUnnamedColumn() => !guess.IsDateline(rows[first]) && !guess.HasKnownNames(rows[wider])
-            && (isHeaderGiven || (rows[first].Length == sample.Width && guess.Of(rows, first).IsHeader));
+        bool HasUnnamedColumn()
+        {
+            if (guess.IsDateline(firstRow) || guess.HasKnownNames(widerRow))
+            {
+                return false;
+            }
+
+            return isHeaderGiven || (firstRow.Length == sample.Width && guess.Of(rows, first).IsHeader);
+        }
+    }
+
+    /// <summary>
+    /// The last "title" may be the header: commas in unquoted cells give the rows of data many more cells than the
+    /// header has.
+    /// </summary>
+    private static bool IsLastTitleHeader(CsvSample sample, int first, HeaderGuess guess)
+    {
+        if (first <= 0 || sample.Dialect.Separator != ',')
+        {
+            return false;
+        }
+
+        var rows = sample.Rows;
+        var title = rows[first - 1];
+        var isFullRow = title.Length > 1 && Filled(title) == title.Length;
+        if (!isFullRow || guess.IsDateline(title) || guess.LacksFields(title))
+        {
+            return false;
+        }
+
+        var rowBelow = guess.Of(rows, first);
+        if (!rowBelow.IsHeader)
+        {
+            return true;
+        }
+
+        return !rowBelow.IsUnambiguous
+            && guess.Of(rows, first - 1) is { IsHeader: true, IsUnambiguous: true }
+            && !HeaderGuess.HasYears(rows[first]);
     }
 
     /// <summary>

@@ -14,28 +14,39 @@ internal sealed record CsvLayout(
     /// <exception cref="DataException">The file lacks a required column, or a field has a type that no cell can have.</exception>
     public static CsvLayout Of(OpenedFile file, CsvTable table, CsvSettings settings, SchemaSettings schemas)
     {
-        var doubts = table.Warnings.ToList();
-        var pairs = schemas.Value is { } given ? ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, doubts) : null;
+        var warnings = table.Warnings.ToList();
+        var pairs = schemas.Value is { } given ? ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, warnings) : null;
         var typed = pairs?.Where(pair => pair.Field.Schema.Type != SchemaType.String).Select(pair => pair.Column).ToList() ?? [];
         var reader = new CellReader(schemas.Dates);
         var types = new ColumnTypes(table, typed, settings, schemas, file.Rules);
-        List<(Field Field, CsvColumn Column, CellType Type)> read = pairs is not null
-            ? [.. pairs.Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))]
-            : [.. table.Columns.Select(Generate)];
-        var doubtful = read.Where(entry => entry.Type.Doubt is not null).ToList();
-        doubts.AddRange(doubtful.Take(MaxWarnings).Select(entry => $"The column '{entry.Field.Name}' {entry.Type.Doubt}"));
-        if (doubtful.Count > MaxWarnings)
+        List<(Field Field, CsvColumn Column, CellType Type)> fields;
+        if (pairs is null)
         {
-            doubts.Add($"{doubtful.Count - MaxWarnings} more columns are doubtful.");
+            fields = [.. table.Columns.Select(InferField)];
+        }
+        else
+        {
+            fields = [.. pairs.Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))];
         }
 
-        var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. read.Select(entry => entry.Field)]);
-        var cells = read.Select(entry => new Cell(
-            entry.Column.Index, entry.Field, entry.Field.Schema.Type == SchemaType.String && entry.Type.Kind == CellKind.Text,
-            reader.Of(entry.Field, entry.Type)));
-        return new CsvLayout(table, value, schemas.KeyOf(value), [.. cells], reader, RecordClock.Of(schemas, value), doubts);
+        var doubtful = fields.Where(entry => entry.Type.Doubt is not null).ToList();
+        warnings.AddRange(doubtful.Take(MaxWarnings).Select(entry => $"The column '{entry.Field.Name}' {entry.Type.Doubt}"));
+        if (doubtful.Count > MaxWarnings)
+        {
+            warnings.Add($"{doubtful.Count - MaxWarnings} more columns are doubtful.");
+        }
 
-        (Field, CsvColumn, CellType) Generate(CsvColumn column)
+        var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. fields.Select(entry => entry.Field)]);
+        var cells = fields.Select(entry => CreateCell(entry.Field, entry.Column, entry.Type));
+        return new CsvLayout(table, value, schemas.KeyOf(value), [.. cells], reader, RecordClock.Of(schemas, value), warnings);
+
+        Cell CreateCell(Field field, CsvColumn column, CellType type)
+        {
+            var isText = field.Schema.Type == SchemaType.String && type.Kind == CellKind.Text;
+            return new Cell(column.Index, field, isText, reader.Of(field, type));
+        }
+
+        (Field, CsvColumn, CellType) InferField(CsvColumn column)
         {
             var type = types.Of(column.Cells);
             return (new Field(column.Name, CellReader.SchemaOf(type, schemas.Types)), column, type);

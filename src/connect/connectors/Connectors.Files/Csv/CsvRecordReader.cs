@@ -32,19 +32,26 @@ internal sealed class CsvRecordReader : RecordReader
     {
         while (_row < _table.EndRow && Read())
         {
-            var number = ++_row - _table.Uncounted;
-            var wrong = _wrong;
+            _row++;
+            var number = _row - _table.Uncounted;
+            var malformedReason = _wrong;
             _wrong = null;
             var isSkipped = number <= _readBefore;
-            if ((isSkipped && !_badRecords.ChecksSkipped) || _row <= _table.FirstRow || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
-                || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsRule(_reader, _row - 1))
+            var needsCheck = !isSkipped || _badRecords.ChecksSkipped;
+            if (!needsCheck || _row <= _table.FirstRow)
+            {
+                continue;
+            }
+
+            var last = CsvRows.LastFilled(_reader);
+            if (last < 0 || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsRule(_reader, _row - 1))
             {
                 continue;
             }
 
             try
             {
-                if (wrong is { } reason && CsvRows.FindQuoteProblem(reason) is { } sentence)
+                if (malformedReason is { } reason && CsvRows.FindQuoteProblem(reason) is { } sentence)
                 {
                     throw Bad(sentence);
                 }
@@ -93,7 +100,8 @@ internal sealed class CsvRecordReader : RecordReader
         foreach (var cell in _layout.Cells)
         {
             var text = _reader.GetSpan(cell.Index);
-            if (text.IsEmpty ? IsNull(cell) : !cell.IsText && ColumnGuess.IsMark(text))
+            var isNull = text.IsEmpty ? IsNull(cell) : !cell.IsText && ColumnGuess.IsMark(text);
+            if (isNull)
             {
                 if (cell.Field.Schema is { IsOptional: false, Default: null })
                 {
@@ -103,13 +111,13 @@ internal sealed class CsvRecordReader : RecordReader
                 continue;
             }
 
-            if (!cell.Read(Raw(cell.Index, text), out var read))
+            if (!cell.Read(Raw(cell.Index, text), out var parsed))
             {
                 var failure = _layout.Reader.ExplainFailure(cell.Field.Schema, text);
                 throw Bad($"the column '{cell.Field.Name}' has {Example.Of(text, 0).Quoted}, {failure}");
             }
 
-            value[cell.Field.Name] = read;
+            value[cell.Field.Name] = parsed;
         }
 
         return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.KeyOf(_layout.Key, value),
@@ -129,12 +137,21 @@ internal sealed class CsvRecordReader : RecordReader
     }
 
     /// <summary>Whether an empty cell is null rather than an empty string. The cells that a short row lacks are null.</summary>
-    private bool IsNull(CsvLayout.Cell cell) => !cell.IsText || cell.Index >= _reader.FieldCount || _settings.Nulls switch
+    private bool IsNull(CsvLayout.Cell cell)
     {
-        EmptyCells.NEITHER => false,
-        EmptyCells.BOTH => true,
-        var cells => cells == EmptyCells.EMPTY_QUOTES == !_reader.GetRawSpan(cell.Index).IsEmpty,
-    };
+        if (!cell.IsText || cell.Index >= _reader.FieldCount)
+        {
+            return true;
+        }
+
+        return _settings.Nulls switch
+        {
+            EmptyCells.NEITHER => false,
+            EmptyCells.BOTH => true,
+            EmptyCells.EMPTY_QUOTES => !_reader.GetRawSpan(cell.Index).IsEmpty,
+            _ => _reader.GetRawSpan(cell.Index).IsEmpty,
+        };
+    }
 
     /// <summary>Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.</summary>
     private ReadOnlySpan<byte> Raw(int index, ReadOnlySpan<byte> text)
@@ -145,8 +162,16 @@ internal sealed class CsvRecordReader : RecordReader
             return text;
         }
 
-        return raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote ? raw
-            : _file.Rules != ReadingRules.First && CsvRows.HasLoneQuote(raw, _settings.Quote, out var inner) ? inner
-            : text;
+        if (raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote)
+        {
+            return raw;
+        }
+
+        if (_file.Rules != ReadingRules.First && CsvRows.HasLoneQuote(raw, _settings.Quote, out var inner))
+        {
+            return inner;
+        }
+
+        return text;
     }
 }

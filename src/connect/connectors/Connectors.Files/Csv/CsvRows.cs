@@ -11,18 +11,21 @@ internal static class CsvRows
     public static string TooLong(CsvReader reader, int columns)
     {
         var last = LastFilled(reader);
-        var fix = HasTextSplitWithin(reader, '\'') ? $"Texts seem to stand in single quotes: set {CsvConfig.Quote} to 39."
-            : HasTextSplitWithin(reader, '"') ? $"A text in quotes is split: {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes."
-            : "Put quotes around texts and numbers that contain the separator, or give every column a name.";
+        var fix = SuggestFixForExtraCells(reader);
         return $"the row has {last + 1} cells, and the table has {columns} columns. {Example.Of(reader.GetSpan(last), 0).Quoted} would be in "
             + $"column {last + 1}. {fix} {CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
     }
 
     /// <returns>Null if the row can be read although its quotes are wrong.</returns>
-    public static string? FindQuoteProblem(CsvMalformedReason reason) =>
-        reason is CsvMalformedReason.LineBreakInQuotes or CsvMalformedReason.UnterminatedQuote
-        ? $"a quote is opened and not closed. {CsvConfig.Quote} and {CsvConfig.IgnoresQuotes} decide about quotes."
-        : null;
+    public static string? FindQuoteProblem(CsvMalformedReason reason)
+    {
+        if (reason is CsvMalformedReason.LineBreakInQuotes or CsvMalformedReason.UnterminatedQuote)
+        {
+            return $"a quote is opened and not closed. {CsvConfig.Quote} and {CsvConfig.IgnoresQuotes} decide about quotes.";
+        }
+
+        return null;
+    }
 
     /// <summary>Finds the text of a quoted cell whose inner quotes are not doubled, such as <c>"Pipe 3/4" long"</c>.</summary>
     /// <param name="raw">The cell as it is written.</param>
@@ -30,8 +33,10 @@ internal static class CsvRows
     public static bool HasLoneQuote(ReadOnlySpan<byte> raw, char quote, out ReadOnlySpan<byte> text)
     {
         raw = raw.Trim(" \t"u8);
-        text = raw.Length > 2 && raw[0] == quote && raw[^1] == quote ? raw[1..^1] : [];
-        return text.Count((byte)quote) is > 0 and var count && count != 2 * text.Count([(byte)quote, (byte)quote]);
+        var isQuoted = raw.Length > 2 && raw[0] == quote && raw[^1] == quote;
+        text = isQuoted ? raw[1..^1] : [];
+        var quoteCount = text.Count((byte)quote);
+        return quoteCount > 0 && quoteCount != 2 * text.Count([(byte)quote, (byte)quote]);
     }
 
     /// <returns>The index of the last cell that is not empty; -1 for none.</returns>
@@ -44,6 +49,21 @@ internal static class CsvRows
         }
 
         return last;
+    }
+
+    private static string SuggestFixForExtraCells(CsvReader reader)
+    {
+        if (HasTextSplitWithin(reader, '\''))
+        {
+            return $"Texts seem to stand in single quotes: set {CsvConfig.Quote} to 39.";
+        }
+
+        if (HasTextSplitWithin(reader, '"'))
+        {
+            return $"A text in quotes is split: {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes.";
+        }
+
+        return "Put quotes around texts and numbers that contain the separator, or give every column a name.";
     }
 
     /// <summary>Whether a text in the given quotes was split at a separator: one cell opens the quote, and a later cell closes it.</summary>

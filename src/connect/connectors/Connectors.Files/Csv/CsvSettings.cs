@@ -17,21 +17,24 @@ internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quot
 
     public required EmptyCells Nulls { get; init; }
 
-    public static CsvSettings Of(ConfigValues config) => new(
-        config.Find(CsvConfig.Charset) is { } charset ? Encodings.Find(charset) : null,
-        Character(config, CsvConfig.Separator),
-        Character(config, CsvConfig.Quote) ?? '"',
-        config.GetBoolean(CsvConfig.Rfc) ? '\0' : Character(config, CsvConfig.Escape),
-        config.Find(CsvConfig.SkippedLines) is null ? null : config.GetInt(CsvConfig.SkippedLines),
-        config.Find(CsvConfig.Header) is null ? null : config.GetBoolean(CsvConfig.Header),
-        Character(config, CsvConfig.Point))
+    public static CsvSettings Of(ConfigValues config)
     {
-        HasQuotes = !config.GetBoolean(CsvConfig.IgnoresQuotes),
-        HasStrictQuotes = config.GetBoolean(CsvConfig.StrictQuotes),
-        TrimsSpaces = config.GetBoolean(CsvConfig.TrimsSpaces),
-        IsCaseSensitive = config.GetBoolean(CsvConfig.CaseSensitive),
-        Nulls = Enum.Parse<EmptyCells>(config.GetString(CsvConfig.Nulls), ignoreCase: true),
-    };
+        var charset = config.Find(CsvConfig.Charset) is { } name ? Encodings.Find(name) : null;
+        var separator = Character(config, CsvConfig.Separator);
+        var quote = Character(config, CsvConfig.Quote) ?? '"';
+        var escape = config.GetBoolean(CsvConfig.Rfc) ? '\0' : Character(config, CsvConfig.Escape);
+        int? skippedLines = config.Find(CsvConfig.SkippedLines) is null ? null : config.GetInt(CsvConfig.SkippedLines);
+        bool? hasHeader = config.Find(CsvConfig.Header) is null ? null : config.GetBoolean(CsvConfig.Header);
+        var point = Character(config, CsvConfig.Point);
+        return new CsvSettings(charset, separator, quote, escape, skippedLines, hasHeader, point)
+        {
+            HasQuotes = !config.GetBoolean(CsvConfig.IgnoresQuotes),
+            HasStrictQuotes = config.GetBoolean(CsvConfig.StrictQuotes),
+            TrimsSpaces = config.GetBoolean(CsvConfig.TrimsSpaces),
+            IsCaseSensitive = config.GetBoolean(CsvConfig.CaseSensitive),
+            Nulls = Enum.Parse<EmptyCells>(config.GetString(CsvConfig.Nulls), ignoreCase: true),
+        };
+    }
 
     private static char? Character(ConfigValues config, string name) => config.Find(name) is { } text ? CsvConfig.CharacterOf(text) : null;
 }

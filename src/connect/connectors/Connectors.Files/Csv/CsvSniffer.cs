@@ -15,11 +15,27 @@ internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Row
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>The line number of a row. For a row beyond the sample, the number of the line after the sample's last row.</summary>
-    public long LineOf(int row) => row < Starts.Count ? Starts[row].Line : (Starts is [.., var last] ? last.Line : Dialect.SkippedLines) + 1;
+    public long LineOf(int row)
+    {
+        if (row < Starts.Count)
+        {
+            return Starts[row].Line;
+        }
+
+        var lastLine = Starts.Count > 0 ? Starts[^1].Line : Dialect.SkippedLines;
+        return lastLine + 1;
+    }
 
     /// <summary>How many rows stand before a line. Negative if the line is one of those that are skipped.</summary>
-    public int RowsBefore(long line) =>
-        line <= Dialect.SkippedLines ? (int)(line - Dialect.SkippedLines - 1) : Starts.Count(start => start.Line < line);
+    public int RowsBefore(long line)
+    {
+        if (line <= Dialect.SkippedLines)
+        {
+            return (int)(line - Dialect.SkippedLines - 1);
+        }
+
+        return Starts.Count(start => start.Line < line);
+    }
 }
 
 /// <summary>Guesses the separator and the escape character from the start of a file.</summary>
@@ -45,7 +61,8 @@ internal static class CsvSniffer
             skipped = 1;
         }
 
-        var lineEnd = sample.AsSpan().Contains((byte)'\r') && !sample.AsSpan().Contains((byte)'\n') ? '\r' : '\n';
+        var hasOnlyCarriageReturns = sample.AsSpan().Contains((byte)'\r') && !sample.AsSpan().Contains((byte)'\n');
+        var lineEnd = hasOnlyCarriageReturns ? '\r' : '\n';
         for (var left = skipped; left > 0; left--)
         {
             var end = sample.AsSpan().IndexOf((byte)lineEnd);
@@ -58,49 +75,64 @@ internal static class CsvSniffer
         {
             HasStrictQuotes = settings.HasStrictQuotes,
         };
-        return separator is null
-            ? Choose([.. Separators.Select(character => Split(dialect with { Separator = character }, sample, isWhole))], file.Rules)
-            : Split(dialect, sample, isWhole);
+        if (separator is not null)
+        {
+            return Split(dialect, sample, isWhole);
+        }
+
+        var splits = Separators.Select(character => Split(dialect with { Separator = character }, sample, isWhole));
+        return Choose([.. splits], file.Rules);
     }
 
     /// <param name="splits">The sample, split at each of the <see cref="Separators"/>.</param>
     private static CsvSample Choose(List<CsvSample> splits, ReadingRules rules)
     {
-        var found = splits.Where(split => split.Width > 1).ToList();
-        var best = found.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
+        var candidates = splits.Where(split => split.Width > 1).ToList();
+        var best = candidates.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
 
         // The commas may be decimal signs. Prefer another certain separator, unless the commas outnumber its cells: a number has at most one.
         if (best.Dialect.Separator == ',')
         {
-            best = found.Find(split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1) ?? best;
+            best = candidates.Find(split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1) ?? best;
         }
 
         if (rules != ReadingRules.First && best is { Width: > 1, Rows: [[_], ..] })
         {
             // The first row lacks this separator, so it may belong to the cells: lists such as a|b|c, or one column of numbers such as 3,50.
-            if (best.Dialect.Separator == ',' && best.Rows.Skip(1).All(IsOneNumber) && splits[1].Width == 1)
+            var semicolonSplit = splits[1];
+            if (best.Dialect.Separator == ',' && best.Rows.Skip(1).All(IsOneNumber) && semicolonSplit.Width == 1)
             {
-                return splits[1] with { Warnings = [$"It is read as one column of numbers with commas in them: {CsvConfig.Separator} decides."] };
+                return semicolonSplit with { Warnings = [$"It is read as one column of numbers with commas in them: {CsvConfig.Separator} decides."] };
             }
 
-            best = found.Find(split => split.Share == 1) ?? best;
+            best = candidates.Find(split => split.Share == 1) ?? best;
         }
 
-        return found.Find(split => split != best && split.Share == 1) is { } other
-            ? best with { Warnings = [$"It is split at {NameOf(best)}, and every row also has {NameOf(other)}: {CsvConfig.Separator} decides."] }
-            : best;
+        var alternative = candidates.Find(split => split != best && split.Share == 1);
+        if (alternative is null)
+        {
+            return best;
+        }
+
+        var warning = $"It is split at {DescribeSeparator(best)}, "
+            + $"and every row also has {DescribeSeparator(alternative)}: {CsvConfig.Separator} decides.";
+        return best with { Warnings = [warning] };
 
         static bool IsOneNumber(string[] row) => row is [] or [""] || NumberNotation.ShapesOf(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
 
-        static string NameOf(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
+        static string DescribeSeparator(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
     }
 
     /// <summary>
     /// The width of the table: the row length that accounts for the most cells. Rows are not simply counted, because titles may outnumber the rows of
     /// data.
     /// </summary>
-    private static int WidthOf(IReadOnlyList<string[]> rows) =>
-        rows.Where(row => row.Any(cell => cell.Length > 0)).GroupBy(row => row.Length).MaxBy(group => group.Count() * group.Key)?.Key ?? 0;
+    private static int WidthOf(IReadOnlyList<string[]> rows)
+    {
+        var rowsByLength = rows.Where(row => row.Any(cell => cell.Length > 0)).GroupBy(row => row.Length);
+        var largestGroup = rowsByLength.MaxBy(group => group.Count() * group.Key);
+        return largestGroup?.Key ?? 0;
+    }
 
     private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
     {
@@ -142,22 +174,36 @@ internal static class CsvSniffer
     }
 
     /// <summary>The first line of some spreadsheets names the separator: <c>sep=;</c>.</summary>
-    private static char? HintOf(ReadOnlySpan<byte> text) =>
-        text.Length > 5 && Ascii.EqualsIgnoreCase(text[..4], "sep="u8) && text[4] < 128 && text[5] is (byte)'\r' or (byte)'\n' ? (char)text[4] : null;
+    private static char? HintOf(ReadOnlySpan<byte> text)
+    {
+        var prefix = "sep="u8;
+        if (text.Length < prefix.Length + 2 || !Ascii.EqualsIgnoreCase(text[..prefix.Length], prefix))
+        {
+            return null;
+        }
+
+        var separator = (char)text[prefix.Length];
+        var endsLine = text[prefix.Length + 1] is (byte)'\r' or (byte)'\n';
+        return char.IsAscii(separator) && endsLine ? separator : null;
+    }
 
     /// <summary>Whether backslashes escape quotes. If text follows a backslash and a quote, that quote cannot have ended its cell.</summary>
     private static bool HasBackslashes(ReadOnlySpan<byte> text, byte quote)
     {
-        while (text.IndexOf([(byte)'\\', quote]) is var at and >= 0 && at + 2 < text.Length)
+        ReadOnlySpan<byte> escapedQuote = [(byte)'\\', quote];
+        while (true)
         {
-            if (char.IsAsciiLetterOrDigit((char)text[at + 2]) || text[at + 2] == ' ')
+            var index = text.IndexOf(escapedQuote);
+            if (index < 0 || index + escapedQuote.Length >= text.Length)
+            {
+                return false;
+            }
+
+            text = text[(index + escapedQuote.Length)..];
+            if (char.IsAsciiLetterOrDigit((char)text[0]) || text[0] == ' ')
             {
                 return true;
             }
-
-            text = text[(at + 2)..];
         }
-
-        return false;
     }
 }

@@ -35,6 +35,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// <summary>The most lines below a table that are taken for notes.</summary>
     private const int MaxNotes = 100;
 
+    private const int RowsPerCancellationCheck = 4096;
+
     /// <exception cref="DataException">The file is not a table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
@@ -44,23 +46,25 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
         file.Table ??= new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
         var rows = Scan(sample.Dialect, header, cancellation) ?? Scan(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
-        List<string> doubts = [.. notices, .. sample.Warnings, .. header.Warnings, .. rows.Warnings];
+        List<string> warnings = [.. notices, .. sample.Warnings, .. header.Warnings, .. rows.Warnings];
         var columns = new List<CsvColumn>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         for (var i = 0; i < rows.Guesses.Count; i++)
         {
-            var given = i < header.Names.Count ? header.Names[i] : "";
-            if (given.Length == 0 && !rows.Guesses[i].HasContent && header.HasNames)
+            var headerName = i < header.Names.Count ? header.Names[i] : "";
+            if (headerName.Length == 0 && !rows.Guesses[i].HasContent && header.HasNames)
             {
                 continue;
             }
 
-            var name = Free(names, given.Length > 0 ? given : $"column{(i + 1).ToString("00", CultureInfo.InvariantCulture)}");
+            var defaultName = $"column{(i + 1).ToString("00", CultureInfo.InvariantCulture)}";
+            var preferredName = headerName.Length > 0 ? headerName : defaultName;
+            var name = Free(names, preferredName);
             columns.Add(new CsvColumn(i, name, rows.Guesses[i]));
         }
 
         var uncounted = sample.RowsBefore(file.Table.Line);
-        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
+        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, warnings, rows.Problem);
     }
 
     /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>
@@ -68,38 +72,43 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     {
         var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();
         var notes = new List<(byte[] Text, long Line)>();
-        var odd = new SuspectRows(guesses.Count);
-        CsvMalformedReason? wrong = null;
+        var suspectRows = new SuspectRows(guesses.Count);
+        CsvMalformedReason? malformedReason = null;
         var row = 0L;
         var end = (long)header.FirstRow;
-        var wasEmpty = false;
-        var fitting = 0L;
-        var tooLong = 0L;
+        var followsEmptyRow = false;
+        var fittingRows = 0L;
+        var overlongRows = 0L;
         var fillers = new FillerRows([], header.FirstRow, guesses.Count, file.Rules);
-        long? repeat = null;
-        long? rule = null;
+        long? firstRepeatedHeaderLine = null;
+        long? firstDashLine = null;
         string? problem = null;
-        using var reader = dialect.Open(file, found => wrong = found.Reason);
+        using var reader = dialect.Open(file, found => malformedReason = found.Reason);
         try
         {
             for (; reader.Read(); row++)
             {
                 if (row < header.FirstRow)
                 {
-                    wrong = null;
-                    fillers = header.HasNames && row == header.FirstRow - 1 ? fillers with { Header = reader.RawRecord.ToArray() } : fillers;
+                    malformedReason = null;
+                    if (header.HasNames && row == header.FirstRow - 1)
+                    {
+                        fillers = fillers with { Header = reader.RawRecord.ToArray() };
+                    }
+
                     continue;
                 }
 
-                if (row % 4096 == 0)
+                if (row % RowsPerCancellationCheck == 0)
                 {
                     cancellation.ThrowIfCancellationRequested();
                 }
 
-                if (wrong is { } reason)
+                if (malformedReason is { } reason)
                 {
-                    wrong = null;
-                    if (dialect.HasLineBreaks && (reason == CsvMalformedReason.UnterminatedQuote || reader.RawRecord.Contains((byte)'\n')))
+                    malformedReason = null;
+                    var swallowsLines = reason == CsvMalformedReason.UnterminatedQuote || reader.RawRecord.Contains((byte)'\n');
+                    if (dialect.HasLineBreaks && swallowsLines)
                     {
                         return null;
                     }
@@ -111,42 +120,50 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                         continue;
                     }
 
-                    odd.AddMisquoted(reader, dialect.Quote, reader.LineNumber + dialect.SkippedLines);
+                    suspectRows.AddMisquoted(reader, dialect.Quote, reader.LineNumber + dialect.SkippedLines);
                 }
 
-                var last = CsvRows.LastFilled(reader);
+                var lastFilled = CsvRows.LastFilled(reader);
                 var line = reader.LineNumber + dialect.SkippedLines;
                 var isHeader = fillers.IsHeader(reader);
                 var isRule = fillers.IsRule(reader, row);
-                if (last < 0 || isHeader || isRule)
+                if (lastFilled < 0 || isHeader || isRule)
                 {
-                    repeat ??= isHeader ? line : null;
-                    rule ??= isRule ? line : null;
-                    wasEmpty = last < 0;
+                    if (isHeader)
+                    {
+                        firstRepeatedHeaderLine ??= line;
+                    }
+
+                    if (isRule)
+                    {
+                        firstDashLine ??= line;
+                    }
+
+                    followsEmptyRow = lastFilled < 0;
                     continue;
                 }
 
-                if (last == 0 && guesses.Count > 2 && (reader.FieldCount == 1 || wasEmpty || notes.Count > 0) && notes.Count < MaxNotes
-                    && (file.Rules == ReadingRules.First || wasEmpty || notes.Count > 0 || !guesses[0].Fits(reader.GetSpan(0))))
+                if (lastFilled == 0 && MayBeNote(reader, guesses, followsEmptyRow, notes.Count))
                 {
                     notes.Add((reader.GetSpan(0).ToArray(), line));
                     continue;
                 }
 
+                // The table continues, so the lines that looked like notes are rows.
                 notes.ForEach(note => guesses[0].Add(note.Text, note.Line));
                 notes.Clear();
-                odd.Add(reader, last, line, wasEmpty);
-                wasEmpty = false;
+                suspectRows.Add(reader, lastFilled, line, followsEmptyRow);
+                followsEmptyRow = false;
                 end = row + 1;
-                if (last >= guesses.Count && guesses.Count > 0)
+                if (lastFilled >= guesses.Count && guesses.Count > 0)
                 {
                     problem ??= CsvRows.At(file, dialect, reader, CsvRows.TooLong(reader, guesses.Count));
-                    tooLong++;
+                    overlongRows++;
                     continue;
                 }
 
-                fitting++;
-                for (var i = 0; i <= last; i++)
+                fittingRows++;
+                for (var i = 0; i <= lastFilled; i++)
                 {
                     guesses[i].Add(reader.GetSpan(i), line);
                 }
@@ -161,42 +178,68 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             throw new DataException($"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {e.Message}", e);
         }
 
-        if (tooLong > fitting && file.Rules != ReadingRules.First)
+        if (overlongRows > fittingRows && file.Rules != ReadingRules.First)
         {
             // Most rows have too many cells, so the separator or the header is probably wrong. Refuse the file even if bad records are tolerated:
             // otherwise it would be moved or deleted as finished, with few of its rows sent.
             throw new DataException(problem!);
         }
 
-        var doubts = odd.Warnings().ToList();
-        if (repeat is not null)
+        List<string> warnings =
+            [.. suspectRows.Warnings(), .. DescribeSkippedLines(firstRepeatedHeaderLine, firstDashLine, notes)];
+        return new Rows(dialect, fillers, guesses, end, warnings, problem);
+    }
+
+    /// <summary>Whether a row with text only in its first cell may be a note below the table.</summary>
+    private bool MayBeNote(CsvReader reader, List<ColumnGuess> columns, bool followsEmptyRow, int noteCount)
+    {
+        if (columns.Count <= 2 || noteCount >= MaxNotes)
         {
-            doubts.Add($"Lines that repeat the header are left out, from line {repeat}.");
+            return false;
         }
 
-        if (rule is not null)
+        if (followsEmptyRow || noteCount > 0)
         {
-            doubts.Add($"Lines of dashes are left out, from line {rule}. Put their cells in quotes if they are records.");
+            return true;
         }
 
-        if (notes is [var (text, first), ..])
+        if (reader.FieldCount != 1)
         {
-            doubts.Add($"Notes below the table are left out, from {Example.Of(text, first)}. "
-                + "If that is a record, put it right below the others and end it with a separator.");
+            return false;
         }
 
-        return new Rows(dialect, fillers, guesses, end, doubts, problem);
+        return file.Rules == ReadingRules.First || !columns[0].Fits(reader.GetSpan(0));
+    }
+
+    private static IEnumerable<string> DescribeSkippedLines(
+        long? firstRepeatedHeaderLine, long? firstDashLine, List<(byte[] Text, long Line)> notes)
+    {
+        if (firstRepeatedHeaderLine is not null)
+        {
+            yield return $"Lines that repeat the header are left out, from line {firstRepeatedHeaderLine}.";
+        }
+
+        if (firstDashLine is not null)
+        {
+            yield return $"Lines of dashes are left out, from line {firstDashLine}. Put their cells in quotes if they are records.";
+        }
+
+        if (notes.Count > 0)
+        {
+            yield return $"Notes below the table are left out, from {Example.Of(notes[0].Text, notes[0].Line)}. "
+                + "If that is a record, put it right below the others and end it with a separator.";
+        }
     }
 
     private static string Free(HashSet<string> names, string name)
     {
-        var free = name;
-        for (var number = 2; !names.Add(free); number++)
+        var candidate = name;
+        for (var number = 2; !names.Add(candidate); number++)
         {
-            free = $"{name}_{number.ToString(CultureInfo.InvariantCulture)}";
+            candidate = $"{name}_{number.ToString(CultureInfo.InvariantCulture)}";
         }
 
-        return free;
+        return candidate;
     }
 
     private sealed record Rows(CsvDialect Dialect, FillerRows Fillers, List<ColumnGuess> Guesses, long End, List<string> Warnings, string? Problem);

@@ -1,8 +1,10 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds what the dates and times of a column say beyond their values.</summary>
+/// <summary>Finds details of a column's dates that parsing would lose: zones, leading zeros and precision.</summary>
 internal sealed class DateStyle
 {
+    private const int MillisecondDigits = 3;
+
     // Bit N is set if the Nth number of some cell has a leading zero, or has one digit.
     private int _padded;
     private int _unpadded;
@@ -21,19 +23,43 @@ internal sealed class DateStyle
         var suffix = clock.TrimStart("0123456789:."u8);
         var point = clock[..^suffix.Length].IndexOf((byte)'.');
         var fraction = point >= 0 ? clock[(point + 1)..^suffix.Length] : [];
-        Precise ??= fraction.TrimEnd((byte)'0').Length > 3 ? Example.Of(cell, line) : null;
-
-        var rest = cell[..^(suffix.Length + fraction.Length)];
-        for (var bit = 1; rest.IndexOfAnyInRange((byte)'0', (byte)'9') is var start and >= 0; bit <<= 1)
+        if (fraction.TrimEnd((byte)'0').Length > MillisecondDigits)
         {
-            var number = rest[start..];
-            rest = number.TrimStart("0123456789"u8);
-            _padded |= number.Length - rest.Length == 2 && number[0] == '0' ? bit : 0;
-            _unpadded |= number.Length - rest.Length == 1 ? bit : 0;
+            Precise ??= Example.Of(cell, line);
         }
+
+        RecordPadding(cell[..^(suffix.Length + fraction.Length)]);
 
         var zone = suffix.Trim(" AaPpMm"u8);
         _zone ??= zone.ToArray();
-        Irregular ??= (_padded & _unpadded) != 0 || !zone.SequenceEqual(_zone) ? Example.Of(cell, line) : null;
+        var hasMixedPadding = (_padded & _unpadded) != 0;
+        if (hasMixedPadding || !zone.SequenceEqual(_zone))
+        {
+            Irregular ??= Example.Of(cell, line);
+        }
+    }
+
+    private void RecordPadding(ReadOnlySpan<byte> text)
+    {
+        for (var bit = 1; ; bit <<= 1)
+        {
+            var start = text.IndexOfAnyInRange((byte)'0', (byte)'9');
+            if (start < 0)
+            {
+                return;
+            }
+
+            var number = text[start..];
+            text = number.TrimStart("0123456789"u8);
+            var digitCount = number.Length - text.Length;
+            if (digitCount == 2 && number[0] == '0')
+            {
+                _padded |= bit;
+            }
+            else if (digitCount == 1)
+            {
+                _unpadded |= bit;
+            }
+        }
     }
 }

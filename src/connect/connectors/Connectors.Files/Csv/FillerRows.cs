@@ -15,7 +15,13 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     public bool IsHeader(CsvReader reader)
     {
         var row = reader.RawRecord;
-        return Header.Length > 0 && (Rules != ReadingRules.First && row.StartsWith("\uFEFF"u8) ? row[3..] : row).SequenceEqual(Header);
+        var byteOrderMark = "\uFEFF"u8;
+        if (Rules != ReadingRules.First && row.StartsWith(byteOrderMark))
+        {
+            row = row[byteOrderMark.Length..];
+        }
+
+        return Header.Length > 0 && row.SequenceEqual(Header);
     }
 
     /// <summary>
@@ -23,7 +29,22 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     /// stand for missing values.
     /// </summary>
     /// <param name="row">The index of the reader's row.</param>
-    public bool IsRule(CsvReader reader, long row) =>
-        Rules != ReadingRules.First && ((row == FirstRow && Header.Length > 0) || (reader.FieldCount == 1 && Width > 1))
-        && !reader.RawRecord.ContainsAnyExcept(Strokes) && (reader.RawRecord.IndexOf("---"u8) >= 0 || reader.RawRecord.IndexOf("==="u8) >= 0);
+    public bool IsRule(CsvReader reader, long row)
+    {
+        if (Rules == ReadingRules.First)
+        {
+            return false;
+        }
+
+        var isBelowHeader = row == FirstRow && Header.Length > 0;
+        var lacksSeparators = reader.FieldCount == 1 && Width > 1;
+        if (!isBelowHeader && !lacksSeparators)
+        {
+            return false;
+        }
+
+        var text = reader.RawRecord;
+        var hasDashes = text.IndexOf("---"u8) >= 0 || text.IndexOf("==="u8) >= 0;
+        return hasDashes && !text.ContainsAnyExcept(Strokes);
+    }
 }

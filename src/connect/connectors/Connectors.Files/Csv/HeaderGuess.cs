@@ -23,33 +23,33 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     {
         var row = rows[at];
         var filled = row.Count(cell => cell.Length > 0);
-        var known = row.Count(IsField);
-        var least = Math.Min(fields.Count, filled);
-        if (known * 2 > least)
+        var fieldMatches = row.Count(IsField);
+        var possibleMatches = Math.Min(fields.Count, filled);
+        if (fieldMatches * 2 > possibleMatches)
         {
-            return (true, true);
+            return (IsHeader: true, IsUnambiguous: true);
         }
 
         // Concatenated files repeat their header. Leave such copies out of the rows that this row is compared with.
         var isUnique = row.Distinct().Count() == row.Length;
         var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !Repeats(other, row))]);
-        var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
-        var guess = rules == ReadingRules.First ? (isUnopposed, !isUnopposed || votes.Names > 0) : Weigh(row, votes);
+        var guess = rules == ReadingRules.First ? WeighVotesByFirstRules(votes) : Weigh(row, votes);
         if (fields.Count == 0)
         {
             return guess;
         }
 
-        var seemsHeader = rules != ReadingRules.First && guess == (true, true);
-        if (known > 0)
+        var seemsHeader = rules != ReadingRules.First && guess.IsHeader && guess.IsUnambiguous;
+        if (fieldMatches > 0)
         {
-            var isHeader = known * 2 == least || seemsHeader;
-            return (isHeader, guess == (isHeader, true));
+            var isHeader = fieldMatches * 2 == possibleMatches || seemsHeader;
+            return (isHeader, IsUnambiguous: guess.IsUnambiguous && guess.IsHeader == isHeader);
         }
 
         // A row that has none of the schema's names is data, unless its cells do not fit the schema's types or are all common column names.
-        var isNoRecord = votes.Mismatches.Any(i => i < fields.Count && fields[i].Schema.Type != SchemaType.String);
-        return (seemsHeader && (isNoRecord || row.Count(IsUsualName) == filled), guess == (false, true));
+        var violatesSchema = votes.Mismatches.Any(i => i < fields.Count && fields[i].Schema.Type != SchemaType.String);
+        var isUnlikelyData = violatesSchema || row.Count(IsUsualName) == filled;
+        return (IsHeader: seemsHeader && isUnlikelyData, IsUnambiguous: guess.IsUnambiguous && !guess.IsHeader);
     }
 
     /// <summary>Whether there is a schema, and the row has none of its names.</summary>
@@ -66,47 +66,74 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     public static bool HasYears(string[] row) =>
         row.Count(cell => long.TryParse(cell, CultureInfo.InvariantCulture, out var year) && IsYear(year)) > 1;
 
+    private static (bool IsHeader, bool IsUnambiguous) WeighVotesByFirstRules(Votes votes)
+    {
+        var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
+        return (IsHeader: isUnopposed, IsUnambiguous: !isUnopposed || votes.Names > 0);
+    }
+
     private static (bool IsHeader, bool IsUnambiguous) Weigh(string[] row, Votes votes)
     {
         var filled = row.Count(cell => cell.Length > 0);
         var areYearsInOrder = votes.Years is [var year, var next, ..] && Math.Abs(next - year) == 1;
-        var pro = votes.Names + votes.OtherKinds + (areYearsInOrder ? votes.Years.Count : 0);
-        var contra = votes.Repeats + votes.Codes + votes.Values.Count + (votes.HasUniqueYears ? 0 : votes.Years.Count);
-        if (contra == 0)
+        var headerVotes = votes.Names + votes.OtherKinds;
+        if (areYearsInOrder)
         {
-            return (true, pro > 0 || votes.UsualNames * 2 > filled);
+            headerVotes += votes.Years.Count;
         }
 
-        if (pro > contra)
+        var dataVotes = votes.Repeats + votes.Codes + votes.Values.Count;
+        if (!votes.HasUniqueYears)
         {
-            return (true, votes.Values.Count == 0);
+            dataVotes += votes.Years.Count;
+        }
+
+        if (dataVotes == 0)
+        {
+            return (IsHeader: true, IsUnambiguous: headerVotes > 0 || votes.UsualNames * 2 > filled);
+        }
+
+        if (headerVotes > dataVotes)
+        {
+            return (IsHeader: true, IsUnambiguous: votes.Values.Count == 0);
         }
 
         // Data may contain common column names too. If all cells look like names, they outweigh one vote for data. The result is sure only if some
         // cell also differs in type from its column.
-        var isUnanimous = pro + votes.UsualNames == filled && filled > 1 && contra == 1;
-        if (isUnanimous || (pro > 0 && pro + votes.UsualNames > contra))
+        var nameVotes = headerVotes + votes.UsualNames;
+        var isUnanimous = nameVotes == filled && filled > 1 && dataVotes == 1;
+        var hasNameMajority = headerVotes > 0 && nameVotes > dataVotes;
+        if (isUnanimous || hasNameMajority)
         {
-            return (true, isUnanimous && pro > 0);
+            return (IsHeader: true, IsUnambiguous: isUnanimous && headerVotes > 0);
         }
 
         // Numbers can be column names too, such as the sizes 36, 38, 40. Such numbers are sorted, and are not in the first column.
         var steps = votes.Values.Contains(0) ? null : StepsOf(row, votes.Values);
-        var isSorted = steps is not null && (steps.All(step => step > 0) || steps.All(step => step < 0));
-        var isSeries = isSorted && steps!.Count > 0
-            && (pro > 0 || (IsEven(steps) && votes.Below.Count(other => IsEven(StepsOf(other, votes.Values))) * 4 <= votes.Below.Count));
-        return isSeries ? (true, false) : (false, pro + votes.UsualNames == 0 && votes.Years.Count < 2 && !isSorted);
+        if (steps is null || !IsMonotonic(steps))
+        {
+            return (IsHeader: false, IsUnambiguous: nameVotes == 0 && votes.Years.Count < 2);
+        }
 
-        static bool IsEven(List<double>? steps) => steps is [_, _, ..] && steps.Distinct().Count() == 1;
+        var isSeries = steps.Count > 0 && (headerVotes > 0 || IsUnusuallyEven(steps));
+        return (IsHeader: isSeries, IsUnambiguous: false);
+
+        static bool IsMonotonic(List<double> steps) => steps.All(step => step > 0) || steps.All(step => step < 0);
+
+        static bool IsEven(List<double>? steps) => steps is { Count: >= 2 } && steps.Distinct().Count() == 1;
+
+        // Even steps count only if at most a quarter of the rows below have them too.
+        bool IsUnusuallyEven(List<double> steps) =>
+            IsEven(steps) && votes.Below.Count(other => IsEven(StepsOf(other, votes.Values))) * 4 <= votes.Below.Count;
     }
 
     /// <returns>The differences between the numbers in the given cells; null if one of the cells is no number.</returns>
     private static List<double>? StepsOf(string[] row, List<int> cells)
     {
         var numbers = new List<double>();
-        foreach (var at in cells)
+        foreach (var index in cells)
         {
-            if (!double.TryParse(row.ElementAtOrDefault(at)?.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            if (!double.TryParse(row.ElementAtOrDefault(index)?.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
             {
                 return null;
             }
@@ -127,10 +154,16 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     /// Whether a row is a copy of the header. In concatenated files a copy may begin with a byte order mark. The parser then keeps the quotes of its
     /// first cell, so that cell is not compared.
     /// </summary>
-    private bool Repeats(string[] other, string[] header) =>
-        rules != ReadingRules.First && other is [['\uFEFF', ..], ..]
-            ? other.Skip(1).SequenceEqual(header.Skip(1))
-            : other.SequenceEqual(header);
+    private bool Repeats(string[] other, string[] header)
+    {
+        var startsWithByteOrderMark = other is [['\uFEFF', ..], ..];
+        if (rules != ReadingRules.First && startsWithByteOrderMark)
+        {
+            return other.Skip(1).SequenceEqual(header.Skip(1));
+        }
+
+        return other.SequenceEqual(header);
+    }
 
     private bool IsField(string cell) => fields.Any(field =>
         field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
@@ -146,28 +179,17 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
             cell.Add(Encoding.UTF8.GetBytes(text), 0);
             others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), 0));
+            var isDate = cell.Dates.IsAll && !cell.Numbers.IsAll;
             if (cell.IsText)
             {
-                var isRepeated = text.Length > 0 && column.IsText && others.Contains(text);
                 var isWord = text.Any(char.IsLetter) && cell.First is not null && text is not ['#', .., '!' or '?'];
-                votes.Repeats += isRepeated ? 1 : 0;
-                votes.Codes += !isRepeated && column.IsText && IsCode(text) && others.Any(other => other.Length == text.Length && IsCode(other))
-                    ? 1 : 0;
-                if (isWord && !isRepeated && column.Usual is not null)
-                {
-                    votes.Names++;
-                    votes.Mismatches.Add(i);
-                }
-                else if ((IsUsualName(text) || IsField(text)) && others.Count(other => other != text && IsUsualName(other)) * 2 <= others.Count)
-                {
-                    votes.UsualNames++;
-                }
+                AddTextVotes(votes, i, text, isWord, column, others);
             }
             else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year) && IsYear(year) && !IsYear(column.Least))
             {
                 votes.Years.Add(year);
             }
-            else if (cell.Dates.IsAll && !cell.Numbers.IsAll && column.Usual is not null && !column.Dates.IsMajority)
+            else if (isDate && column.Usual is not null && !column.Dates.IsMajority)
             {
                 votes.OtherKinds++;
                 votes.Mismatches.Add(i);
@@ -179,6 +201,34 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         }
 
         return votes;
+    }
+
+    /// <param name="others">The cells below the text.</param>
+    private void AddTextVotes(Votes votes, int index, string text, bool isWord, ColumnGuess column, List<string> others)
+    {
+        var isRepeated = text.Length > 0 && column.IsText && others.Contains(text);
+        if (isRepeated)
+        {
+            votes.Repeats++;
+        }
+        else if (column.IsText && IsCode(text) && others.Any(other => other.Length == text.Length && IsCode(other)))
+        {
+            votes.Codes++;
+        }
+
+        if (isWord && !isRepeated && column.Usual is not null)
+        {
+            votes.Names++;
+            votes.Mismatches.Add(index);
+        }
+        else if (IsUsualName(text) || IsField(text))
+        {
+            var usualNamesBelow = others.Count(other => other != text && IsUsualName(other));
+            if (usualNamesBelow * 2 <= others.Count)
+            {
+                votes.UsualNames++;
+            }
+        }
     }
 
     private sealed record Votes(List<string[]> Below)

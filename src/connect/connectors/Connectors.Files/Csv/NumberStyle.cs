@@ -9,8 +9,11 @@ namespace Milena.Connectors.Files;
 /// <param name="point">The decimal sign with which the cells are read.</param>
 internal sealed class NumberStyle(char point)
 {
-    // The formats of decimals, one bit for each: 5 and 5.25; 5.0, 5.25 and 5e-07; 5.0, 5.25 and 5.0E-7; and from there each fixed count.
-    private const ulong Shortest = 1, PointWithoutExponent = 2, AlwaysPoint = 4, NoDecimals = 8;
+    // The formats of decimals, one bit for each.
+    private const ulong Shortest = 1; // 5, 5.25
+    private const ulong PointWithoutExponent = 2; // 5.0, 5.25, 5e-07
+    private const ulong AlwaysPoint = 4; // 5.0, 5.25, 5.0E-7
+    private const ulong NoDecimals = 8; // Shifted left by N: exactly N decimals.
 
     /// <summary>A double with a lower exponent loses digits, or is zero.</summary>
     private const int MinExponent = -307;
@@ -20,10 +23,17 @@ internal sealed class NumberStyle(char point)
     /// <summary>Bit N is set if exponents may be padded to N digits.</summary>
     private ulong _exponentWidths = ulong.MaxValue;
 
-    private FormatChoice _minus, _grouping, _zeroBeforePoint, _exponentLetter, _exponentPlus;
+    private FormatChoice _minus;
+    private FormatChoice _grouping;
+    private FormatChoice _zeroBeforePoint;
+    private FormatChoice _exponentLetter;
+    private FormatChoice _exponentPlus;
 
-    // Powers of ten. A format has a range in which it writes no exponent.
-    private int _leastPlain = int.MaxValue, _greatestPlain = int.MinValue, _greatestSmall = int.MinValue, _leastLarge = int.MaxValue;
+    // Powers of ten. A format writes no exponent within a range (plain), and one below (small) and above it (large).
+    private int _leastPlain = int.MaxValue;
+    private int _greatestPlain = int.MinValue;
+    private int _greatestSmall = int.MinValue;
+    private int _leastLarge = int.MaxValue;
 
     private Example? _firstPadded;
 
@@ -39,28 +49,77 @@ internal sealed class NumberStyle(char point)
         }
 
         var digits = number.TrimStart((byte)'-');
-        var letter = digits.IndexOfAny((byte)'e', (byte)'E');
-        var exponent = letter >= 0 ? digits[letter..] : [];
+        var exponentStart = digits.IndexOfAny((byte)'e', (byte)'E');
+        var exponent = exponentStart >= 0 ? digits[exponentStart..] : [];
         var mantissa = digits[..^exponent.Length];
-        var sign = mantissa.IndexOf((byte)point);
-        var whole = sign >= 0 ? mantissa[..sign] : mantissa;
+        var pointIndex = mantissa.IndexOf((byte)point);
+        var whole = pointIndex >= 0 ? mantissa[..pointIndex] : mantissa;
         var decimals = mantissa[Math.Min(whole.Length + 1, mantissa.Length)..];
 
         var isPadded = decimals is [.., (byte)'0'];
-        _firstPadded ??= isPadded ? Example.Of(cell, line) : null;
+        if (isPadded)
+        {
+            _firstPadded ??= Example.Of(cell, line);
+        }
+
         _decimals &= FormatsOf(decimals.Length, isPadded, !exponent.IsEmpty);
-        var fits = (number[0] != '-' || _minus.Accepts(cell[0] == '-' ? 0 : cell[^1] == '-' ? 1 : cell[2]))
-            && !number.SequenceEqual("-0"u8)
-            && (exponent.IsEmpty ? AddPlain(whole, decimals) : AddScientific(whole, decimals, exponent))
-            && _greatestSmall < _leastPlain && _greatestPlain < _leastLarge;
-        Irregular = !fits ? Example.Of(cell, line) : _decimals == 0 ? _firstPadded : null;
+        if (!TryAddSign(cell, number) || !TryAddDigits(whole, decimals, exponent))
+        {
+            Irregular = Example.Of(cell, line);
+        }
+        else if (_decimals == 0)
+        {
+            Irregular = _firstPadded;
+        }
+    }
+
+    private bool TryAddSign(ReadOnlySpan<byte> cell, ReadOnlySpan<byte> number)
+    {
+        const int LeadingHyphen = 0;
+        const int TrailingHyphen = 1;
+        if (number[0] != '-')
+        {
+            return true;
+        }
+
+        int style = cell switch
+        {
+            [(byte)'-', ..] => LeadingHyphen,
+            [.., (byte)'-'] => TrailingHyphen,
+            // The third UTF-8 byte distinguishes the Unicode minus signs.
+            _ => cell[2],
+        };
+        return _minus.Accepts(style) && !number.SequenceEqual("-0"u8);
+    }
+
+    private bool TryAddDigits(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
+    {
+        var fits = exponent.IsEmpty ? AddPlain(whole, decimals) : AddScientific(whole, decimals, exponent);
+        var areRangesDisjoint = _greatestSmall < _leastPlain && _greatestPlain < _leastLarge;
+        return fits && areRangesDisjoint;
     }
 
     private static ulong FormatsOf(int decimals, bool isPadded, bool hasExponent)
     {
-        var hasLeastPoint = decimals == 1 || (decimals > 1 && !isPadded);
-        return (NoDecimals << decimals) | (isPadded ? 0 : Shortest) | (hasLeastPoint ? AlwaysPoint : 0)
-            | ((hasExponent ? !isPadded : hasLeastPoint) ? PointWithoutExponent : 0);
+        var formats = NoDecimals << decimals;
+        if (!isPadded)
+        {
+            formats |= Shortest;
+        }
+
+        var isShortestWithPoint = decimals == 1 || (decimals > 1 && !isPadded);
+        if (isShortestWithPoint)
+        {
+            formats |= AlwaysPoint;
+        }
+
+        var fitsPointWithoutExponent = hasExponent ? !isPadded : isShortestWithPoint;
+        if (fitsPointWithoutExponent)
+        {
+            formats |= PointWithoutExponent;
+        }
+
+        return formats;
     }
 
     private bool AddPlain(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals)
@@ -76,16 +135,22 @@ internal sealed class NumberStyle(char point)
             return decimals.IsEmpty || _zeroBeforePoint.Accepts(whole.Length);
         }
 
-        var count = 0;
-        var mark = 0;
+        var digitCount = 0;
+        var groupSeparator = 0;
         foreach (var character in whole)
         {
-            count += char.IsAsciiDigit((char)character) ? 1 : 0;
-            mark = char.IsAsciiDigit((char)character) ? mark : character;
+            if (char.IsAsciiDigit((char)character))
+            {
+                digitCount++;
+            }
+            else
+            {
+                groupSeparator = character;
+            }
         }
 
-        AddPower(count - 1);
-        return count <= 3 || _grouping.Accepts(mark);
+        AddPower(digitCount - 1);
+        return digitCount <= 3 || _grouping.Accepts(groupSeparator);
     }
 
     private void AddPower(int power)
@@ -100,23 +165,48 @@ internal sealed class NumberStyle(char point)
         var digits = exponent[1..].TrimStart("+-"u8);
         var isZero = whole is [(byte)'0'] && !decimals.ContainsAnyExcept((byte)'0') && !digits.ContainsAnyExcept((byte)'0');
         // Programs write one digit before the point. Without a point and a sign, as in 2E10, it is as likely a code.
-        if (!(isZero || whole is [not (byte)'0']) || (decimals.IsEmpty && digits.Length == exponent.Length - 1)
-            || !Utf8Parser.TryParse(exponent[1..], out int power, out _) || power < MinExponent)
+        var isNormalized = isZero || whole is [not (byte)'0'];
+        var mayBeCode = decimals.IsEmpty && digits.Length == exponent.Length - 1;
+        if (!isNormalized || mayBeCode)
         {
             return false;
         }
 
-        _greatestSmall = power < 0 ? Math.Max(_greatestSmall, power) : _greatestSmall;
-        _leastLarge = power >= 0 ? Math.Min(_leastLarge, power) : _leastLarge;
-        _exponentWidths &= digits is [(byte)'0', _, ..] ? 1UL << digits.Length : (2UL << digits.Length) - 1;
-        return _exponentWidths != 0 && _exponentLetter.Accepts(exponent[0]) && (power < 0 || _exponentPlus.Accepts(exponent[1] == '+' ? 1 : 0));
+        if (!Utf8Parser.TryParse(exponent[1..], out int power, out _) || power < MinExponent)
+        {
+            return false;
+        }
+
+        if (power < 0)
+        {
+            _greatestSmall = Math.Max(_greatestSmall, power);
+        }
+        else
+        {
+            _leastLarge = Math.Min(_leastLarge, power);
+        }
+
+        // A padded exponent fits only its own width. Any other also fits all smaller widths.
+        var isPadded = digits is [(byte)'0', _, ..];
+        _exponentWidths &= isPadded ? 1UL << digits.Length : (2UL << digits.Length) - 1;
+        if (_exponentWidths == 0 || !_exponentLetter.Accepts(exponent[0]))
+        {
+            return false;
+        }
+
+        var plusStyle = exponent[1] == '+' ? 1 : 0;
+        return power < 0 || _exponentPlus.Accepts(plusStyle);
     }
 }
 
-/// <summary>One choice of a format, which the first cell that shows it makes for its column.</summary>
+/// <summary>One aspect of a column's format. The first cell that shows it sets it, and later cells must agree.</summary>
 internal struct FormatChoice
 {
     private int? _first;
 
-    public bool Accepts(int choice) => (_first ??= choice) == choice;
+    public bool Accepts(int choice)
+    {
+        _first ??= choice;
+        return _first == choice;
+    }
 }

@@ -24,9 +24,15 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
     public override int Read(Span<byte> buffer)
     {
         var written = 0;
-        while (written < buffer.Length && Next() is var letter and >= 0)
+        while (written < buffer.Length)
         {
-            buffer[written++] = (byte)letter;
+            var character = Next();
+            if (character < 0)
+            {
+                break;
+            }
+
+            buffer[written++] = (byte)character;
         }
 
         return written;
@@ -44,31 +50,31 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
 
         while (true)
         {
-            var letter = Inner.ReadByte();
-            var endsLine = letter is < 0 or '\n' or '\r';
+            var character = Inner.ReadByte();
+            var endsLine = character is < 0 or '\n' or '\r';
             switch (_place)
             {
-                case Place.BeforeQuotes when letter == quote:
+                case Place.BeforeQuotes when character == quote:
                     _place = Place.InQuotes;
-                    return letter;
-                case Place.BeforeQuotes when endsLine || letter == separator:
-                    return letter;
-                case Place.InQuotes when letter == quote:
+                    return character;
+                case Place.BeforeQuotes when endsLine || character == separator:
+                    return character;
+                case Place.InQuotes when character == quote:
                     _place = Place.AtQuote;
                     break;
                 case Place.InQuotes:
                     _place = endsLine && !hasLineBreaks ? Place.BeforeQuotes : Place.InQuotes;
-                    return letter;
-                case Place.AtQuote when letter == quote:
+                    return character;
+                case Place.AtQuote when character == quote:
                     _place = Place.InQuotes;
-                    _pending = letter;
+                    _pending = character;
                     return quote;
-                case Place.AtQuote or Place.AfterQuotes when endsLine || letter == separator:
+                case Place.AtQuote or Place.AfterQuotes when endsLine || character == separator:
                     _place = Place.BeforeQuotes;
-                    _pending = letter;
+                    _pending = character;
                     return quote;
                 case Place.AtQuote or Place.AfterQuotes:
-                    _place = letter == quote ? Place.InQuotes : Place.AfterQuotes;
+                    _place = character == quote ? Place.InQuotes : Place.AfterQuotes;
                     break;
             }
         }

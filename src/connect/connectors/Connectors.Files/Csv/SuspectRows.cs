@@ -27,19 +27,40 @@ internal sealed partial class SuspectRows(int width)
     public void Add(CsvReader row, int last, long line, bool followsGap)
     {
         _hasExactRows |= row.FieldCount == width;
-        _padded ??= row.FieldCount > width && last < width ? line : null;
+        if (row.FieldCount > width && last < width)
+        {
+            _padded ??= line;
+        }
+
         if (last == 0)
         {
-            _footer ??= width > 1 && (followsGap || row.FieldCount == 1) ? line : null;
+            var standsApart = followsGap || row.FieldCount == 1;
+            if (width > 1 && standsApart)
+            {
+                _footer ??= line;
+            }
+
             return;
         }
 
-        var hasLabel = !row.IsEmpty(0);
         _footer = null;
-        _unlabeled = hasLabel ? null : line;
-        _unlabeledCount += hasLabel ? 0 : 1;
-        _hasLabels |= hasLabel;
-        _totals ??= IsTotals(row.GetSpan(hasLabel ? 0 : 1)) ? line : null;
+        var hasLabel = !row.IsEmpty(0);
+        if (hasLabel)
+        {
+            _hasLabels = true;
+            _unlabeled = null;
+        }
+        else
+        {
+            _unlabeled = line;
+            _unlabeledCount++;
+        }
+
+        var labelIndex = hasLabel ? 0 : 1;
+        if (_totals is null && IsTotals(row.GetSpan(labelIndex)))
+        {
+            _totals = line;
+        }
     }
 
     /// <summary>Remembers the first cell with a quote that is not doubled, for a notice.</summary>
@@ -47,7 +68,10 @@ internal sealed partial class SuspectRows(int width)
     {
         for (var i = 0; i < row.FieldCount && _loneQuote is null; i++)
         {
-            _loneQuote = CsvRows.HasLoneQuote(row.GetRawSpan(i), quote, out var text) ? Example.Of(text, line) : null;
+            if (CsvRows.HasLoneQuote(row.GetRawSpan(i), quote, out var text))
+            {
+                _loneQuote = Example.Of(text, line);
+            }
         }
     }
 
@@ -60,7 +84,13 @@ internal sealed partial class SuspectRows(int width)
         }
 
         // A last row with an empty first cell may hold totals. That is no sign if more than two rows (units and totals) have an empty first cell.
-        if ((_totals ?? (_hasLabels && _unlabeledCount <= 2 ? _unlabeled : null)) is { } totals)
+        var totals = _totals;
+        if (_hasLabels && _unlabeledCount <= 2)
+        {
+            totals ??= _unlabeled;
+        }
+
+        if (totals is not null)
         {
             yield return $"Line {totals} looks like a row of totals, and is read as a record. Remove it if it is no data.";
         }

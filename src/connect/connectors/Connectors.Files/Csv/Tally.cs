@@ -23,7 +23,7 @@ internal enum Fit
     /// <summary>A value of the kind, but in another format than the cells before it, or with a currency sign.</summary>
     Similar,
 
-    /// <summary>A dash, a request mark or a spreadsheet's error. It says nothing about the column.</summary>
+    /// <summary>A dash, a question mark or a spreadsheet's error. It says nothing about the column.</summary>
     Placeholder,
 
     No,
@@ -62,8 +62,15 @@ internal sealed class Tally
             return;
         }
 
-        _similar += fit == Fit.Similar ? 1 : 0;
-        _others += fit == Fit.No ? 1 : 0;
+        if (fit == Fit.Similar)
+        {
+            _similar++;
+        }
+        else if (fit == Fit.No)
+        {
+            _others++;
+        }
+
         Mismatch ??= Example.Of(cell, line);
     }
 }

@@ -11,6 +11,7 @@ internal sealed partial class ElfFields
     private const string Date = "date";
     private const string Time = "time";
     private const string Moment = "datetime";
+    private const int MaxExcerptLength = 40;
 
     private static readonly string[] TimeFormats = ["HH:mm:ss.FFFFFFF", "HH:mm"];
 
@@ -24,8 +25,12 @@ internal sealed partial class ElfFields
         _names = names.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         _hasMoment = _names.Contains(Date) && _names.Contains(Time);
         var fields = _names.Select(name => FieldOf(NameOf(name), TypeOf(name), name));
-        Schema = Schema.OfStruct(
-            SchemaName, [.. _hasMoment ? fields.Append(FieldOf(Moment, LogicalTypes.TimestampSchema, $"{Date},{Time}")) : fields]);
+        if (_hasMoment)
+        {
+            fields = fields.Append(FieldOf(Moment, LogicalTypes.TimestampSchema, $"{Date},{Time}"));
+        }
+
+        Schema = Schema.OfStruct(SchemaName, [.. fields]);
     }
 
     public Schema Schema { get; }
@@ -36,7 +41,8 @@ internal sealed partial class ElfFields
         var entry = new Struct(Schema);
         var index = 0;
         // Servers do not escape apostrophes. Joining the values between two of them would move all later values to other fields.
-        var values = !line.Contains('\'', StringComparison.Ordinal) || PlainValue().Count(line) == _names.Length ? PlainValue() : Value();
+        var usesSingleQuotes = line.Contains('\'', StringComparison.Ordinal) && PlainValue().Count(line) != _names.Length;
+        var values = usesSingleQuotes ? Value() : PlainValue();
         foreach (var match in values.EnumerateMatches(line))
         {
             if (index == _names.Length)
@@ -44,15 +50,18 @@ internal sealed partial class ElfFields
                 throw new DataException($"the entry has more values than the {_names.Length} that #Fields names.");
             }
 
-            var raw = line.AsSpan(match.Index, match.Length);
-            var text = raw is ['"', .. var inner, '"'] ? inner.ToString().Replace("\"\"", "\"", StringComparison.Ordinal)
-                : raw[0] != '"' ? raw.ToString()
-                : throw new DataException("a quote is opened and not closed.");
+            var text = Unquote(line.AsSpan(match.Index, match.Length));
             var field = Schema.Fields[index];
             if (text != "-")
             {
-                entry[field.Name] = Parse(field.Schema, text)
-                    ?? throw new DataException($"the field '{_names[index]}' has '{text[..Math.Min(text.Length, 40)]}', which is no {field.Schema}.");
+                var value = Parse(field.Schema, text);
+                if (value is null)
+                {
+                    var excerpt = text[..Math.Min(text.Length, MaxExcerptLength)];
+                    throw new DataException($"the field '{_names[index]}' has '{excerpt}', which is no {field.Schema}.");
+                }
+
+                entry[field.Name] = value;
             }
 
             index++;
@@ -66,14 +75,21 @@ internal sealed partial class ElfFields
         return entry;
     }
 
-    private static Field FieldOf(string name, Schema type, string inLog) =>
-        new(name, type with { IsOptional = true, Parameters = new Dictionary<string, string> { ["logField"] = inLog } });
+    private static string Unquote(ReadOnlySpan<char> raw) => raw switch
+    {
+        ['"', .. var inner, '"'] => inner.ToString().Replace("\"\"", "\"", StringComparison.Ordinal),
+        ['"', ..] => throw new DataException("a quote is opened and not closed."),
+        _ => raw.ToString(),
+    };
+
+    private static Field FieldOf(string name, Schema type, string logField) =>
+        new(name, type with { IsOptional = true, Parameters = new Dictionary<string, string> { ["logField"] = logField } });
 
     /// <summary><c>cs(User-Agent)</c> becomes <c>cs_user_agent</c>.</summary>
-    private static string NameOf(string inLog) =>
-        inLog.Replace('(', '_').Replace('-', '_').Replace(")", "", StringComparison.Ordinal).ToLowerInvariant();
+    private static string NameOf(string logField) =>
+        logField.Replace('(', '_').Replace('-', '_').Replace(")", "", StringComparison.Ordinal).ToLowerInvariant();
 
-    private static Schema TypeOf(string inLog) => inLog switch
+    private static Schema TypeOf(string logField) => logField switch
     {
         Date => LogicalTypes.DateSchema,
         Time => LogicalTypes.TimeSchema,
@@ -86,14 +102,14 @@ internal sealed partial class ElfFields
     /// <returns>Null if the text is no value of the type.</returns>
     private static object? Parse(Schema type, string text)
     {
-        var plain = CultureInfo.InvariantCulture;
+        var culture = CultureInfo.InvariantCulture;
         return (type.Name, type.Type) switch
         {
-            (LogicalTypes.Date, _) => DateOnly.TryParseExact(text, "yyyy-MM-dd", plain, DateTimeStyles.None, out var date) ? date : null,
-            (LogicalTypes.Time, _) => TimeOnly.TryParseExact(text, TimeFormats, plain, DateTimeStyles.None, out var time) ? time : null,
-            (_, SchemaType.Float64) => double.TryParse(text, NumberStyles.Float, plain, out var real) && double.IsFinite(real) ? real : null,
-            (_, SchemaType.Int64) => long.TryParse(text, NumberStyles.AllowLeadingSign, plain, out var wide) ? wide : null,
-            (_, SchemaType.Int32) => int.TryParse(text, NumberStyles.AllowLeadingSign, plain, out var number) ? number : null,
+            (LogicalTypes.Date, _) => DateOnly.TryParseExact(text, "yyyy-MM-dd", culture, DateTimeStyles.None, out var date) ? date : null,
+            (LogicalTypes.Time, _) => TimeOnly.TryParseExact(text, TimeFormats, culture, DateTimeStyles.None, out var time) ? time : null,
+            (_, SchemaType.Float64) => double.TryParse(text, NumberStyles.Float, culture, out var real) && double.IsFinite(real) ? real : null,
+            (_, SchemaType.Int64) => long.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var wide) ? wide : null,
+            (_, SchemaType.Int32) => int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var number) ? number : null,
             _ => text,
         };
     }

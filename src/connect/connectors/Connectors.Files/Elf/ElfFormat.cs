@@ -55,7 +55,8 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                 }
 
                 var fields = _fields ?? throw Bad($"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
-                var isSkipped = ++_number <= _readBefore;
+                _number++;
+                var isSkipped = _number <= _readBefore;
                 if (isSkipped && !badRecords.ChecksSkipped)
                 {
                     continue;

@@ -36,15 +36,15 @@ internal sealed class FileCleanup(SpoolSettings settings)
     {
         if (settings.MovesFiles)
         {
-            Try(settings.Finished);
+            EnsureWritable(settings.Finished);
         }
 
         if (settings.Cleanup != CleanupPolicy.NONE)
         {
-            Try(settings.Input);
+            EnsureWritable(settings.Input);
         }
 
-        static void Try(string folder)
+        static void EnsureWritable(string folder)
         {
             Directory.CreateDirectory(folder);
             using var _ = File.Create(Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), 1, FileOptions.DeleteOnClose);
@@ -53,21 +53,22 @@ internal sealed class FileCleanup(SpoolSettings settings)
 
     private void Move(FoundFile file, string folder)
     {
-        var to = Path.Combine(folder, file.Name.Replace('/', Path.DirectorySeparatorChar));
-        Directory.CreateDirectory(Path.GetDirectoryName(to)!);
-        if (File.Exists(to))
+        var destination = Path.Combine(folder, file.Name.Replace('/', Path.DirectorySeparatorChar));
+        Directory.CreateDirectory(Path.GetDirectoryName(destination)!);
+        if (File.Exists(destination))
         {
             // Daily exports often have the same name, and the earlier file must not be overwritten.
-            var start = Path.Combine(Path.GetDirectoryName(to)!,
-                $"{Path.GetFileNameWithoutExtension(to)}.{file.Modified.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture)}");
-            to = start + Path.GetExtension(to);
-            for (var number = 2; File.Exists(to); number++)
+            var timestamp = file.Modified.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
+            var name = $"{Path.GetFileNameWithoutExtension(destination)}.{timestamp}";
+            var stem = Path.Combine(Path.GetDirectoryName(destination)!, name);
+            destination = stem + Path.GetExtension(destination);
+            for (var number = 2; File.Exists(destination); number++)
             {
-                to = $"{start}-{number}{Path.GetExtension(file.Name)}";
+                destination = $"{stem}-{number}{Path.GetExtension(file.Name)}";
             }
         }
 
-        File.Move(file.Path, to);
+        File.Move(file.Path, destination);
         RemoveEmptyFolders(file);
     }
 

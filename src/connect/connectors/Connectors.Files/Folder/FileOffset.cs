@@ -49,7 +49,8 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
             };
             if (Table is not null)
             {
-                (map[FirstLineKey], map[HeaderKey]) = (Table.Line, Table.HasNames);
+                map[FirstLineKey] = Table.Line;
+                map[HeaderKey] = Table.HasNames;
             }
 
             if (Passed > Offset)
@@ -70,22 +71,40 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
     object? IReadOnlyDictionary<string, object?>.this[string key] => Map[key];
 
     /// <returns>Null if the offset does not identify its file. The offsets of the Java connector do not.</returns>
-    public static FileOffset? Read(IReadOnlyDictionary<string, object?>? offset) =>
-        offset is not null && offset.GetValueOrDefault(OffsetKey) is long count && offset.GetValueOrDefault(LengthKey) is long length
-            ? new FileOffset(count, length, offset.GetValueOrDefault(ModifiedKey) as long? ?? 0, offset.GetValueOrDefault(PrintKey) as string ?? "",
-                offset.GetValueOrDefault(FinishedKey) is true)
-            {
-                // An offset that a user has set has neither rules nor a fingerprint.
-                Rules = offset.GetValueOrDefault(RulesKey) switch
-                {
-                    long edition and >= (long)ReadingRules.First and < (long)ReadingRules.Latest => (ReadingRules)edition,
-                    null when offset.ContainsKey(PrintKey) => ReadingRules.First,
-                    _ => ReadingRules.Latest,
-                },
-                Table = offset.GetValueOrDefault(FirstLineKey) is long line ? new(line, offset.GetValueOrDefault(HeaderKey) is true) : null,
-                Passed = offset.GetValueOrDefault(PassedKey) as long? ?? 0,
-            }
-            : null;
+    public static FileOffset? Read(IReadOnlyDictionary<string, object?>? offset)
+    {
+        if (offset is null
+            || offset.GetValueOrDefault(OffsetKey) is not long count
+            || offset.GetValueOrDefault(LengthKey) is not long length)
+        {
+            return null;
+        }
+
+        var modified = offset.GetValueOrDefault(ModifiedKey) as long? ?? 0;
+        var fingerprint = offset.GetValueOrDefault(PrintKey) as string ?? "";
+        var isFinished = offset.GetValueOrDefault(FinishedKey) is true;
+
+        // An offset that a user has set has neither rules nor a fingerprint.
+        var rules = offset.GetValueOrDefault(RulesKey) switch
+        {
+            long edition and >= (long)ReadingRules.First and < (long)ReadingRules.Latest => (ReadingRules)edition,
+            null when offset.ContainsKey(PrintKey) => ReadingRules.First,
+            _ => ReadingRules.Latest,
+        };
+
+        TableStart? table = null;
+        if (offset.GetValueOrDefault(FirstLineKey) is long line)
+        {
+            table = new TableStart(line, HasNames: offset.GetValueOrDefault(HeaderKey) is true);
+        }
+
+        return new FileOffset(count, length, modified, fingerprint, isFinished)
+        {
+            Rules = rules,
+            Table = table,
+            Passed = offset.GetValueOrDefault(PassedKey) as long? ?? 0,
+        };
+    }
 
     bool IReadOnlyDictionary<string, object?>.ContainsKey(string key) => Map.ContainsKey(key);
 

@@ -7,8 +7,16 @@ internal sealed class FileStates
     private readonly Dictionary<string, State> _states = [];
 
     /// <summary>Whether there may be something new in a file.</summary>
-    public bool MayRead(FoundFile file, long now) =>
-        !_states.TryGetValue(file.Name, out var state) || state.Length != file.Length || state.Modified != file.Modified || now >= state.Until;
+    public bool MayRead(FoundFile file, long now)
+    {
+        if (!_states.TryGetValue(file.Name, out var state))
+        {
+            return true;
+        }
+
+        var hasChanged = state.Length != file.Length || state.Modified != file.Modified;
+        return hasChanged || now >= state.Until;
+    }
 
     /// <summary>How far this task has read the file; null if it has not begun.</summary>
     public FileOffset? PlaceOf(string name) => _states.GetValueOrDefault(name)?.Place;

@@ -7,6 +7,8 @@ namespace Milena.Connectors.Files;
 internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> endings)
 {
     private const string Compressed = ".gz";
+    private const uint FnvOffsetBasis = 2166136261;
+    private const uint FnvPrime = 16777619;
 
     /// <summary>The extensions that editors, browsers and copying programs give to incomplete files.</summary>
     private static readonly string[] Unfinished = [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
@@ -24,12 +26,22 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
             new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
         {
             ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && IsWanted(entry.FileName.ToString()),
-            ShouldRecursePredicate = (ref FileSystemEntry entry) => (entry.Attributes & FileAttributes.ReparsePoint) == 0
-                && entry.ToFullPath() is var path && path != settings.Finished && path != settings.Error,
+            ShouldRecursePredicate = ShouldEnterFolder,
         };
         var files = entries.ToList();
         files.Sort(Compare);
         return files;
+    }
+
+    private bool ShouldEnterFolder(ref FileSystemEntry entry)
+    {
+        if ((entry.Attributes & FileAttributes.ReparsePoint) != 0)
+        {
+            return false;
+        }
+
+        var path = entry.ToFullPath();
+        return path != settings.Finished && path != settings.Error;
     }
 
     private bool IsWanted(string name)
@@ -40,21 +52,32 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         }
 
         var isUnfinished = name[0] is '.' or '~' || Unfinished.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
-        var isMeant = settings.Pattern?.IsMatch(name)
-            ?? (!isUnfinished && HasEnding(name.EndsWith(Compressed, StringComparison.OrdinalIgnoreCase) ? name[..^Compressed.Length] : name));
-        PassedOver = isMeant || isUnfinished ? PassedOver : name;
-        return isMeant;
+        var isMatch = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasEnding(name));
+        if (!isMatch && !isUnfinished)
+        {
+            PassedOver = name;
+        }
+
+        return isMatch;
     }
 
-    private bool HasEnding(string name) => endings.Count == 0 || endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+    private bool HasEnding(string name)
+    {
+        if (name.EndsWith(Compressed, StringComparison.OrdinalIgnoreCase))
+        {
+            name = name[..^Compressed.Length];
+        }
+
+        return endings.Count == 0 || endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+    }
 
     /// <summary>Divides the files among the tasks by a hash (FNV-1a) that is the same in every process.</summary>
     private bool IsOfThisTask(string name)
     {
-        var hash = 2166136261;
+        var hash = FnvOffsetBasis;
         foreach (var letter in name)
         {
-            hash = unchecked((hash ^ letter) * 16777619);
+            hash = unchecked((hash ^ letter) * FnvPrime);
         }
 
         return hash % settings.Task.Count == settings.Task.Index;
