@@ -67,9 +67,10 @@ internal sealed class OpenedFile : IDisposable
     {
         var content = OpenContent();
         Span<byte> last = stackalloc byte[1];
-        return content is FileWindow { Length: > 0 } && RandomAccess.Read(_handle, last, Found.Length - 1) == 1 && last[0] == EndMark
-            ? new FileWindow(_handle, Found.Length - 1)
-            : content;
+        var hasEndMark = content is FileWindow { Length: > 0 }
+            && RandomAccess.Read(_handle, last, Found.Length - 1) == 1
+            && last[0] == EndMark;
+        return hasEndMark ? new FileWindow(_handle, Found.Length - 1) : content;
     }
 
     /// <summary>Whether the file has been written to since it was opened. Another file that has replaced it does not count.</summary>
@@ -96,8 +97,10 @@ internal sealed class OpenedFile : IDisposable
         }
 
         var read = RandomAccess.Read(_handle, around, at - 2);
-        return !(around[1] == '\n' || (around[0] == '\n' && around[1] == 0) || around[2] is (byte)'\n' or (byte)'\r'
-            || (read == 4 && around[2] == 0 && around[3] is (byte)'\n' or (byte)'\r'));
+        var followsLineBreak = around[..2] is [_, (byte)'\n'] or [(byte)'\n', 0];
+        var precedesLineBreak = around[2] is (byte)'\n' or (byte)'\r';
+        var precedesWideLineBreak = read == around.Length && around[2..] is [0, (byte)'\n' or (byte)'\r'];
+        return !followsLineBreak && !precedesLineBreak && !precedesWideLineBreak;
     }
 
     public void Dispose() => _handle.Dispose();

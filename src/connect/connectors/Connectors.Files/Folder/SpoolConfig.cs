@@ -172,7 +172,10 @@ internal static class SpoolConfig
     public static Encoding? CharsetOf(ConfigValues config) => config.Find(Charset) is { } name ? Encodings.Find(name) : null;
 
     public static Func<object, string?> AtLeast(long least) => value =>
-        Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) < least ? $"Write a number of at least {least}" : null;
+    {
+        var number = Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture);
+        return number < least ? $"Write a number of at least {least}" : null;
+    };
 
     /// <exception cref="ArgumentException">The pattern is not a regular expression.</exception>
     public static Regex ToRegex(string pattern) => new($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant, PatternTimeout);

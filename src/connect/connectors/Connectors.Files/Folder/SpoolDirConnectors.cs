@@ -90,10 +90,16 @@ public sealed class SpoolDirCsvSourceConnector : SpoolDirSourceConnector
 {
     public override ConfigDefinition Config { get; } = CsvConfig.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
-        config.GetBoolean(CsvConfig.StrictQuotes) && config.GetBoolean(CsvConfig.IgnoresQuotes)
-            ? new([new ConfigProblem(CsvConfig.StrictQuotes, $"{CsvConfig.StrictQuotes} cannot be combined with {CsvConfig.IgnoresQuotes}.")])
-            : base.FindProblemsAsync(config, cancellation);
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    {
+        if (config.GetBoolean(CsvConfig.StrictQuotes) && config.GetBoolean(CsvConfig.IgnoresQuotes))
+        {
+            var message = $"{CsvConfig.StrictQuotes} cannot be combined with {CsvConfig.IgnoresQuotes}.";
+            return new([new ConfigProblem(CsvConfig.StrictQuotes, message)]);
+        }
+
+        return base.FindProblemsAsync(config, cancellation);
+    }
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
         new CsvFormat(CsvSettings.Of(config), SchemaSettings.Of(config, settings.Timestamps), settings.IsTolerant);
@@ -116,9 +122,12 @@ public sealed class SpoolDirSchemaLessJsonSourceConnector : SpoolDirSourceConnec
     public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
 
     /// <summary>Sends each value as JSON text if the converter expects strings, as in configurations written for the Java connector.</summary>
-    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new PlainJsonFormat(SpoolConfig.CharsetOf(config), config.Settings.GetValueOrDefault("value.converter") is { } converter
-            && !converter.Contains("Json", StringComparison.Ordinal), settings.IsTolerant);
+    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings)
+    {
+        var converter = config.Settings.GetValueOrDefault("value.converter");
+        var expectsStrings = converter is not null && !converter.Contains("Json", StringComparison.Ordinal);
+        return new PlainJsonFormat(SpoolConfig.CharsetOf(config), expectsStrings, settings.IsTolerant);
+    }
 }
 
 /// <summary>Brings the lines of text files into a topic.</summary>

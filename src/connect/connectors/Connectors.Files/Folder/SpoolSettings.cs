@@ -54,15 +54,15 @@ internal sealed record SpoolSettings(
     public static SpoolSettings Of(ConfigValues config, string connector)
     {
         var input = Path.TrimEndingDirectorySeparator(Path.GetFullPath(config.GetString(SpoolConfig.Input)));
-        var settings = new SpoolSettings(
-            Given(SpoolConfig.Topic) ?? connector,
-            input,
-            FolderOf(SpoolConfig.Finished, "finished"),
-            FolderOf(SpoolConfig.Error, "error"),
-            Given(SpoolConfig.Pattern) is { } pattern ? SpoolConfig.ToRegex(pattern) : null,
-            Enum.Parse<CleanupPolicy>(config.GetString(SpoolConfig.Cleanup), ignoreCase: true),
-            config.Find(SpoolConfig.MinimumAge) is null ? null : config.GetMs(SpoolConfig.MinimumAge),
-            "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance")?.Trim(), StringComparison.OrdinalIgnoreCase))
+        var topic = FindNonEmpty(SpoolConfig.Topic) ?? connector;
+        var finished = ResolveFolder(SpoolConfig.Finished, "finished");
+        var error = ResolveFolder(SpoolConfig.Error, "error");
+        var pattern = FindNonEmpty(SpoolConfig.Pattern) is { } text ? SpoolConfig.ToRegex(text) : null;
+        var cleanup = Enum.Parse<CleanupPolicy>(config.GetString(SpoolConfig.Cleanup), ignoreCase: true);
+        TimeSpan? minimumAge = config.Find(SpoolConfig.MinimumAge) is null ? null : config.GetMs(SpoolConfig.MinimumAge);
+        var tolerance = config.Settings.GetValueOrDefault("errors.tolerance")?.Trim();
+        var isTolerant = "all".Equals(tolerance, StringComparison.OrdinalIgnoreCase);
+        var settings = new SpoolSettings(topic, input, finished, error, pattern, cleanup, minimumAge, isTolerant)
         {
             BatchSize = config.GetInt(SpoolConfig.BatchSize),
             EmptyWait = config.GetMs(SpoolConfig.EmptyWait),
@@ -72,23 +72,37 @@ internal sealed record SpoolSettings(
             HasHeaders = config.GetString(SpoolConfig.Metadata).Equals("HEADERS", StringComparison.OrdinalIgnoreCase),
             FlagExtension = config.GetString(SpoolConfig.FlagExtension),
             Order = [.. config.GetList(SpoolConfig.Order).Select(name => Enum.Parse<FileOrder>(name, ignoreCase: true))],
-            Timestamps = TimestampsOf(config),
+            Timestamps = ReadTimestampMode(config),
             Task = (config.GetInt(SpoolConfig.TaskIndex), config.GetInt(SpoolConfig.TaskCount)),
         };
-        var findsAgain = settings.Cleanup == CleanupPolicy.MOVE || (settings.Cleanup == CleanupPolicy.MOVEBYDATE && settings.WalksFolders);
-        return findsAgain && RealPathOf(settings.Finished) == RealPathOf(input)
-            ? settings with { Cleanup = CleanupPolicy.NONE, FinishesInPlace = true }
-            : settings;
+        var wouldListMovedFiles = cleanup switch
+        {
+            CleanupPolicy.MOVE => true,
+            CleanupPolicy.MOVEBYDATE => settings.WalksFolders,
+            _ => false,
+        };
+        if (wouldListMovedFiles && RealPathOf(finished) == RealPathOf(input))
+        {
+            return settings with { Cleanup = CleanupPolicy.NONE, FinishesInPlace = true };
+        }
 
-        static TimestampMode TimestampsOf(ConfigValues config) =>
-            config.Find(SpoolConfig.TimestampMode) is { } mode ? Enum.Parse<TimestampMode>(mode, ignoreCase: true)
-            : config.Settings.GetValueOrDefault(SchemaConfig.TimestampField) is { Length: > 0 } ? TimestampMode.FIELD
-            : TimestampMode.PROCESS_TIME;
+        return settings;
 
-        string? Given(string name) => config.Find(name) is { Length: > 0 } value ? value : null;
+        string? FindNonEmpty(string name) => config.Find(name) is { Length: > 0 } value ? value : null;
 
-        string FolderOf(string name, string otherwise) =>
-            Path.TrimEndingDirectorySeparator(Path.GetFullPath(Given(name) ?? Path.Combine(input, otherwise)));
+        string ResolveFolder(string name, string defaultName) =>
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(FindNonEmpty(name) ?? Path.Combine(input, defaultName)));
+    }
+
+    private static TimestampMode ReadTimestampMode(ConfigValues config)
+    {
+        if (config.Find(SpoolConfig.TimestampMode) is { } mode)
+        {
+            return Enum.Parse<TimestampMode>(mode, ignoreCase: true);
+        }
+
+        var field = config.Settings.GetValueOrDefault(SchemaConfig.TimestampField);
+        return string.IsNullOrEmpty(field) ? TimestampMode.PROCESS_TIME : TimestampMode.FIELD;
     }
 
     /// <summary>A folder's path with symbolic links resolved.</summary>
@@ -99,9 +113,13 @@ internal sealed record SpoolSettings(
             return folder;
         }
 
-        var real = new DirectoryInfo(Path.Combine(RealPathOf(parent), Path.GetFileName(folder)));
-        return real is { Exists: true, LinkTarget: not null }
-            ? RealPathOf(Path.TrimEndingDirectorySeparator(real.ResolveLinkTarget(returnFinalTarget: true)!.FullName))
-            : real.FullName;
+        var directory = new DirectoryInfo(Path.Combine(RealPathOf(parent), Path.GetFileName(folder)));
+        if (!directory.Exists || directory.LinkTarget is null)
+        {
+            return directory.FullName;
+        }
+
+        var target = directory.ResolveLinkTarget(returnFinalTarget: true)!;
+        return RealPathOf(Path.TrimEndingDirectorySeparator(target.FullName));
     }
 }

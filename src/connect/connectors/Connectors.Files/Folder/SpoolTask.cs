@@ -66,7 +66,9 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
 
         // Listing a large folder is slow. The pause keeps it to a tenth of the task's time.
-        await Task.Delay(_listingTime * 9 > _settings.EmptyWait ? _listingTime * 9 : _settings.EmptyWait, cancellation);
+        var minPause = _listingTime * 9;
+        var pause = minPause > _settings.EmptyWait ? minPause : _settings.EmptyWait;
+        await Task.Delay(pause, cancellation);
         return [];
     }
 
@@ -105,7 +107,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     private bool Check()
     {
-        var began = Stopwatch.GetTimestamp();
+        var startTimestamp = Stopwatch.GetTimestamp();
         try
         {
             if (!_isPrepared && !_context.IsPreview && Directory.Exists(_settings.Input))
@@ -123,13 +125,20 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 _found.Enqueue(file);
             }
 
-            _listingTime = Stopwatch.GetElapsedTime(began);
-            ReportFolder(_folder.PassedOver is { } name ? $"Files such as {name} are passed over: {SpoolConfig.Pattern} decides." : null);
+            _listingTime = Stopwatch.GetElapsedTime(startTimestamp);
+            string? notice = null;
+            if (_folder.PassedOver is { } name)
+            {
+                notice = $"Files such as {name} are passed over: {SpoolConfig.Pattern} decides.";
+            }
+
+            ReportFolder(notice);
             return _found.Count > 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _context.ReportFailure("folder", _folderNote = $"Nothing is read, because a folder cannot be used: {e.Message}");
+            _folderNote = $"Nothing is read, because a folder cannot be used: {e.Message}";
+            _context.ReportFailure("folder", _folderNote);
             return false;
         }
     }
@@ -140,58 +149,81 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     /// </summary>
     private void ReportRejected()
     {
-        if (_mayHaveRejected)
+        if (!_mayHaveRejected)
         {
-            // A folder that cannot be listed must not stop the reading of new files.
-            var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true };
-            var name = Directory.Exists(_settings.Error) && !_settings.RejectsInPlace
-                ? Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault())
-                : null;
-            if (name is null || name != _rejected)
-            {
-                _context.ReportStatus("refused", name is null ? null : $"Refused files, such as {name}, lie in {_settings.Error}.");
-            }
-
-            _mayHaveRejected = name is not null;
-            _rejected = name;
+            return;
         }
+
+        var name = FindRejectedFile();
+        if (name is null)
+        {
+            _context.ReportStatus("refused", null);
+        }
+        else if (name != _rejected)
+        {
+            _context.ReportStatus("refused", $"Refused files, such as {name}, lie in {_settings.Error}.");
+        }
+
+        _mayHaveRejected = name is not null;
+        _rejected = name;
+    }
+
+    private string? FindRejectedFile()
+    {
+        if (!Directory.Exists(_settings.Error) || _settings.RejectsInPlace)
+        {
+            return null;
+        }
+
+        // A folder that cannot be listed must not stop the reading of new files.
+        var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true };
+        return Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault());
     }
 
     private void ReportFolder(string? sentence)
     {
         if (sentence != _folderNote)
         {
-            _context.ReportStatus("folder", _folderNote = sentence);
+            _folderNote = sentence;
+            _context.ReportStatus("folder", sentence);
         }
     }
 
     /// <summary>Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's clock.</summary>
-    private bool IsOld(FoundFile file, DateTime now) =>
-        (now - file.Modified).Duration() >= (file.Length == 0 && EmptyFileAge > _settings.AgeToRead ? EmptyFileAge : _settings.AgeToRead);
+    private bool IsOld(FoundFile file, DateTime now)
+    {
+        var age = (now - file.Modified).Duration();
+        if (file.Length == 0 && age < EmptyFileAge)
+        {
+            return false;
+        }
+
+        return age >= _settings.AgeToRead;
+    }
 
     private async ValueTask<bool> OpenAsync(FoundFile found, CancellationToken cancellation)
     {
         OpenedFile? file = null;
-        var place = _states.PlaceOf(found.Name);
+        var offset = _states.PlaceOf(found.Name);
         try
         {
             file = new OpenedFile(found);
             var partition = new Dictionary<string, object?> { [FileOffset.PartitionKey] = found.Name };
-            place ??= FileOffset.Read(await _context.FindOffsetAsync(partition, cancellation));
+            offset ??= FileOffset.Read(await _context.FindOffsetAsync(partition, cancellation));
             // If finished files are moved or deleted, a file with the name of a finished one is a new file.
-            place = place is { IsFinished: true } && _settings.Cleanup != CleanupPolicy.NONE ? null : place;
-            if (place is { IsFinished: true } && place.Length == file.Found.Length && place.Modified == file.ModifiedMs)
+            if (offset is { IsFinished: true } && _settings.Cleanup != CleanupPolicy.NONE)
             {
-                _states.Finish(file.Found, place);
+                offset = null;
+            }
+
+            if (offset is { IsFinished: true } && offset.Length == file.Found.Length && offset.Modified == file.ModifiedMs)
+            {
+                _states.Finish(file.Found, offset);
                 file.Dispose();
                 return false;
             }
 
-            var isSame = place is not null && IsSameFile(place, file);
-            var start = isSame ? StartAfter(place!, file) : 0;
-            file.Passed = isSame ? Math.Max(start, place!.Passed) : 0;
-            file.Rules = start > 0 ? place!.Rules : ReadingRules.Latest;
-            file.Table = start > 0 ? place!.Table : null;
+            var start = RestoreProgress(file, offset);
             file.MayBeDamaged = start > 0 || _settings.IsTolerant;
             _notes.Report(found.Name, null);
             _reading = new FileRecordCursor(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
@@ -199,9 +231,9 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
         catch (Exception e) when (e is DataException or InvalidDataException)
         {
-            var seen = file!.Found;
+            var badFile = file!.Found;
             file.Dispose();
-            Reject(seen, place, e);
+            Reject(badFile, offset, e);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -211,7 +243,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             file?.Dispose();
             _notes.Report(found.Name, $"The file cannot be read, and is tried again: {e.Message}");
-            _states.Postpone(found, place, GetTimestampAfter(Suspicion));
+            _states.Postpone(found, offset, GetTimestampAfter(Suspicion));
         }
         catch
         {
@@ -222,64 +254,96 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return false;
     }
 
+    /// <summary>Applies the stored offset to a newly opened file, if it belongs to that file.</summary>
+    /// <returns>How many records to skip.</returns>
+    private long RestoreProgress(OpenedFile file, FileOffset? offset)
+    {
+        if (offset is null || !IsSameFile(offset, file))
+        {
+            return 0;
+        }
+
+        var start = StartAfter(offset, file);
+        file.Passed = Math.Max(start, offset.Passed);
+        if (start > 0)
+        {
+            file.Rules = offset.Rules;
+            file.Table = offset.Table;
+        }
+
+        return start;
+    }
+
     /// <summary>Whether the offset belongs to this file. An offset that a user has set has no fingerprint, so only the length is compared.</summary>
-    private static bool IsSameFile(FileOffset place, OpenedFile file) =>
-        (place.Length == file.Found.Length && (place.Modified == file.ModifiedMs || place.Print.Length == 0))
-        || (place.Length <= file.Found.Length && place.Print == file.FingerprintOf(place.Length));
+    private static bool IsSameFile(FileOffset offset, OpenedFile file)
+    {
+        var isLengthConclusive = offset.Modified == file.ModifiedMs || offset.Print.Length == 0;
+        if (offset.Length == file.Found.Length && isLengthConclusive)
+        {
+            return true;
+        }
+
+        return offset.Length <= file.Found.Length && offset.Print == file.FingerprintOf(offset.Length);
+    }
 
     /// <summary>
     /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much later. That line is then sent
     /// again, whole.
     /// </summary>
-    private long StartAfter(FileOffset place, OpenedFile file) =>
-        place is { IsAtEnd: true, Offset: > 0 } && _format.HasLines && file.HasLineAcross(place.Length) ? place.Offset - 1 : place.Offset;
+    private long StartAfter(FileOffset offset, OpenedFile file)
+    {
+        var wasLastLineIncomplete = offset is { IsAtEnd: true, Offset: > 0 }
+            && _format.HasLines
+            && file.HasLineAcross(offset.Length);
+        return wasLastLineIncomplete ? offset.Offset - 1 : offset.Offset;
+    }
 
     private List<SourceRecord> Read()
     {
-        var reading = _reading!;
+        var cursor = _reading!;
         var records = new List<SourceRecord>();
         try
         {
-            while (records.Count < _settings.BatchSize && reading.TakenBytes < MaxBytesAtOnce)
+            while (records.Count < _settings.BatchSize && cursor.TakenBytes < MaxBytesAtOnce)
             {
-                if (!reading.TryRead(records))
+                if (!cursor.TryRead(records))
                 {
-                    End(reading, records);
+                    End(cursor, records);
                     return records;
                 }
             }
 
-            reading.TakenBytes = 0;
+            cursor.TakenBytes = 0;
         }
         catch (Exception e) when (e is DataException or InvalidDataException)
         {
             Close();
-            Reject(reading.File.Found, reading.Place, e);
+            Reject(cursor.File.Found, cursor.Place, e);
         }
         catch (IOException e)
         {
             Close();
-            _notes.Report(reading.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
-            _states.Postpone(reading.File.Found, reading.Place, GetTimestampAfter(Suspicion));
+            _notes.Report(cursor.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
+            _states.Postpone(cursor.File.Found, cursor.Place, GetTimestampAfter(Suspicion));
         }
 
         return records;
     }
 
-    private void End(FileRecordCursor reading, List<SourceRecord> records)
+    private void End(FileRecordCursor cursor, List<SourceRecord> records)
     {
-        var file = reading.File.Found;
-        if (reading.File.HasChanged())
+        var file = cursor.File.Found;
+        if (cursor.File.HasChanged())
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
-            _states.Postpone(file, reading.Place with { Passed = reading.File.Passed }, Time.GetTimestamp());
+            _states.Postpone(file, cursor.Place with { Passed = cursor.File.Passed }, Time.GetTimestamp());
         }
         else
         {
-            reading.Finish(records);
-            var stays = _settings.Cleanup == CleanupPolicy.NONE || _context.IsPreview;
-            _states.Finish(file, reading.Place with { IsFinished = stays });
-            if (!stays)
+            cursor.Finish(records);
+            var staysInPlace = _settings.Cleanup == CleanupPolicy.NONE || _context.IsPreview;
+            _states.Finish(file, cursor.Place with { IsFinished = staysInPlace });
+            if (!staysInPlace)
             {
                 _finished.Enqueue((file, _sent + records.Count));
             }
@@ -318,13 +382,13 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     private long GetTimestampAfter(TimeSpan delay) => Time.GetTimestamp() + (long)(delay.TotalSeconds * Time.TimestampFrequency);
 
-    private void Reject(FoundFile file, FileOffset? place, Exception cause)
+    private void Reject(FoundFile file, FileOffset? offset, Exception cause)
     {
         var now = Now;
         if (_settings.MinimumAge != TimeSpan.Zero && (now - file.Modified).Duration() < Suspicion)
         {
             _notes.Report(file.Name, $"{cause.Message} The file is new, and is tried again.");
-            _states.Postpone(file, place, GetTimestampAfter(file.Modified + Suspicion - now));
+            _states.Postpone(file, offset, GetTimestampAfter(file.Modified + Suspicion - now));
             return;
         }
 
@@ -335,7 +399,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             if (_settings.RejectsInPlace || _context.IsPreview)
             {
                 var reason = _context.IsPreview ? "this is a preview" : $"{SpoolConfig.Error} is {SpoolConfig.Input}";
-                _states.Finish(file, place);
+                _states.Finish(file, offset);
                 _notes.Report(file.Name, $"{cause.Message} The file stays where it is, because {reason}.");
             }
             else
@@ -347,7 +411,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _states.Finish(file, place);
+            _states.Finish(file, offset);
             _notes.Report(file.Name, $"{cause.Message} The file cannot be moved to {_settings.Error}: {e.Message}");
         }
 

@@ -11,6 +11,9 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
 {
     private const int MaxExampleLength = 100;
 
+    /// <summary>Keeps a time within the range of <see cref="DateTime"/>, which begins 1969 years before 1970.</summary>
+    private const long MaxEpochMilliseconds = 62_000_000_000_000;
+
     /// <summary>The fields of the schema that some object had.</summary>
     private readonly HashSet<Field> _present = new(ReferenceEqualityComparer.Instance);
 
@@ -22,10 +25,12 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     /// <summary>A notice about fields that may have another name in the file, as far as it has been read.</summary>
     public IEnumerable<string> Warnings()
     {
-        if (_unread.Where(pair => !_present.Contains(pair.Key)).ToList() is [_, ..] missing)
+        var missing = _unread.Where(pair => !_present.Contains(pair.Key)).ToList();
+        if (missing.Count > 0)
         {
-            yield return $"No object has {FieldNames.List([.. missing.Select(pair => pair.Key.Name)])}, so no record has a value there, and "
-                + $"{FieldNames.List([.. missing.Select(pair => pair.Value).Distinct()])} is not read. "
+            var fields = FieldNames.List([.. missing.Select(pair => pair.Key.Name)]);
+            var properties = FieldNames.List([.. missing.Select(pair => pair.Value).Distinct()]);
+            yield return $"No object has {fields}, so no record has a value there, and {properties} is not read. "
                 + $"Use the same names in the file and in {SchemaConfig.Value}.";
         }
     }
@@ -37,11 +42,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
         JsonValueKind.Array => json.EnumerateArray().Select(item => ReadPlain(item, rounded)).ToList(),
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var whole) => whole,
-
-        // A whole number beyond 64 bits is usually an id. It becomes a string, so that it keeps its digits.
-        JsonValueKind.Number => json.GetRawText() is var text && text.AsSpan().IndexOfAny('.', 'e', 'E') < 0
-            ? text
-            : rounded.Check(json, json.GetDouble()),
+        JsonValueKind.Number => ReadWideOrFractionalNumber(json, rounded),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         _ => null,
@@ -65,71 +66,109 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
         {
             (LogicalTypes.Timestamp, _, _) => ReadTime(),
             (LogicalTypes.Date, _, _) => DateOnly.FromDateTime(ReadTime()),
-            (LogicalTypes.Time, _, JsonValueKind.String) =>
-                TimeOnly.TryParse(json.GetString(), CultureInfo.InvariantCulture, out var time) ? time : throw Mismatch(),
-            (LogicalTypes.Decimal, _, _) =>
-                BigDecimal.TryParse(json.ToString(), out var number) ? number.WithScale(LogicalTypes.ScaleOf(schema)) : throw Mismatch(),
+            (LogicalTypes.Time, _, JsonValueKind.String) => ReadTimeOfDay(),
+            (LogicalTypes.Decimal, _, _) => ReadDecimal(),
             (_, SchemaType.String, JsonValueKind.String) => json.GetString(),
             (_, SchemaType.String, _) => TextOf(json),
             (_, SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False) => json.GetBoolean(),
-            (_, SchemaType.Int8, _) => checked((sbyte)ReadWhole(sbyte.MinValue, sbyte.MaxValue)),
-            (_, SchemaType.Int16, _) => checked((short)ReadWhole(short.MinValue, short.MaxValue)),
-            (_, SchemaType.Int32, _) => checked((int)ReadWhole(int.MinValue, int.MaxValue)),
-            (_, SchemaType.Int64, _) => ReadWhole(long.MinValue, long.MaxValue),
-            (_, SchemaType.Float32, _) => (float)InRange((float)ReadNumber()),
-            (_, SchemaType.Float64, _) => rounded?.Check(json, InRange(ReadNumber())) ?? InRange(ReadNumber()),
-            (_, SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out var bytes) ? bytes : throw Mismatch(),
+            (_, SchemaType.Int8, _) => checked((sbyte)ReadInteger(sbyte.MinValue, sbyte.MaxValue)),
+            (_, SchemaType.Int16, _) => checked((short)ReadInteger(short.MinValue, short.MaxValue)),
+            (_, SchemaType.Int32, _) => checked((int)ReadInteger(int.MinValue, int.MaxValue)),
+            (_, SchemaType.Int64, _) => ReadInteger(long.MinValue, long.MaxValue),
+            (_, SchemaType.Float32, _) => (float)EnsureInRange((float)ReadNumber()),
+            (_, SchemaType.Float64, _) => rounded?.Check(json, EnsureInRange(ReadNumber())) ?? EnsureInRange(ReadNumber()),
+            (_, SchemaType.Bytes, JsonValueKind.String) when json.TryGetBytesFromBase64(out var bytes) => bytes,
             (_, SchemaType.Array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(schema.ValueSchema!, item, place)).ToList(),
             (_, SchemaType.Map, JsonValueKind.Object) => ReadMap(json, item => Read(schema.ValueSchema!, item, place)),
             (_, SchemaType.Struct, JsonValueKind.Object) => ReadStruct(schema, json, place),
-            _ => throw Mismatch(),
+            _ => throw CreateMismatchError(),
         };
 
-        DateTime ReadTime() =>
-            json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var milliseconds) && Math.Abs(milliseconds) < 62_000_000_000_000
-                ? DateTime.UnixEpoch.AddMilliseconds(milliseconds)
-            : json.ValueKind == JsonValueKind.String ? ParseTime(Encoding.UTF8.GetBytes(json.GetString()!))
-            : throw Mismatch();
-
-        DateTime ParseTime(byte[] text)
+        TimeOnly ReadTimeOfDay()
         {
-            if (!dates.TryParse(null, text, out var time))
+            if (!TimeOnly.TryParse(json.GetString(), CultureInfo.InvariantCulture, out var time))
             {
-                throw Mismatch(dates.ExplainFailure(text));
+                throw CreateMismatchError();
             }
 
             return time;
         }
 
-        long ReadWhole(long least, long greatest)
+        BigDecimal ReadDecimal()
         {
-            if (!long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < least || number > greatest)
+            if (!BigDecimal.TryParse(json.ToString(), out var number))
             {
-                throw Mismatch();
+                throw CreateMismatchError();
+            }
+
+            return number.WithScale(LogicalTypes.ScaleOf(schema));
+        }
+
+        DateTime ReadTime()
+        {
+            if (json.ValueKind == JsonValueKind.String)
+            {
+                return ParseTime(Encoding.UTF8.GetBytes(json.GetString()!));
+            }
+
+            if (json.ValueKind == JsonValueKind.Number
+                && json.TryGetInt64(out var milliseconds)
+                && Math.Abs(milliseconds) < MaxEpochMilliseconds)
+            {
+                return DateTime.UnixEpoch.AddMilliseconds(milliseconds);
+            }
+
+            throw CreateMismatchError();
+        }
+
+        DateTime ParseTime(byte[] text)
+        {
+            if (!dates.TryParse(null, text, out var time))
+            {
+                throw CreateMismatchError(dates.ExplainFailure(text));
+            }
+
+            return time;
+        }
+
+        long ReadInteger(long min, long max)
+        {
+            if (!long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+            {
+                throw CreateMismatchError();
             }
 
             return number;
         }
 
-        double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String
-            && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Mismatch();
+        double ReadNumber()
+        {
+            if (json.ValueKind is not (JsonValueKind.Number or JsonValueKind.String)
+                || !double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            {
+                throw CreateMismatchError();
+            }
+
+            return number;
+        }
 
         // A number beyond the range of its type is parsed as infinity, and is refused. The text "Infinity" has no digits, and is accepted.
-        double InRange(double number)
+        double EnsureInRange(double number)
         {
             if (double.IsInfinity(number) && json.ToString().Any(char.IsAsciiDigit))
             {
-                throw Mismatch();
+                throw CreateMismatchError();
             }
 
             return number;
         }
 
-        DataException Mismatch(string? reason = null)
+        DataException CreateMismatchError(string? reason = null)
         {
             var text = json.GetRawText();
             reason ??= $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types.";
-            return new DataException($"{place} is {(text.Length > MaxExampleLength ? $"{text[..MaxExampleLength]}…" : text)}, {reason}");
+            var excerpt = text.Length > MaxExampleLength ? $"{text[..MaxExampleLength]}…" : text;
+            return new DataException($"{place} is {excerpt}, {reason}");
         }
     }
 
@@ -144,6 +183,18 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
         }
 
         return Encoding.UTF8.GetString(text.GetBuffer(), 0, (int)text.Length);
+    }
+
+    private static object ReadWideOrFractionalNumber(JsonElement json, RoundedNumbers rounded)
+    {
+        // A whole number beyond 64 bits is usually an id. It becomes a string, so that it keeps its digits.
+        var text = json.GetRawText();
+        if (!text.AsSpan().ContainsAny('.', 'e', 'E'))
+        {
+            return text;
+        }
+
+        return rounded.Check(json, json.GetDouble());
     }
 
     private static Dictionary<object, object?> ReadMap(JsonElement json, Func<JsonElement, object?> read)
@@ -165,9 +216,9 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             if (json.TryGetProperty(field.Name, out var inner))
             {
                 _present.Add(field);
-                if (Read(field.Schema, inner, $"'{field.Name}'") is { } read)
+                if (Read(field.Schema, inner, $"'{field.Name}'") is { } fieldValue)
                 {
-                    value[field.Name] = read;
+                    value[field.Name] = fieldValue;
                 }
             }
             else if (!field.Schema.IsOptional && field.Schema.Default is null)

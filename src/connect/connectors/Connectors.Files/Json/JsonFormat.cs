@@ -12,27 +12,30 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        var value = schemas.Value ?? Guess(file, encoding, new BadRecords(file, isTolerant ? null : notes, isTolerant, notices), cancellation);
+        var inferenceNotes = isTolerant ? null : notes;
+        var value = schemas.Value
+            ?? Guess(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
         var key = schemas.KeyOf(value);
         var clock = RecordClock.Of(schemas, value);
         var rounded = new RoundedNumbers();
         var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
-        var doubts = notices.Concat(data.Warnings()).Concat(rounded.Warnings());
-        if (!isTolerant && (schemas.Value is not null || clock is not null))
+        var warnings = notices.Concat(data.Warnings()).Concat(rounded.Warnings());
+        var mayHaveBadRecords = schemas.Value is not null || clock is not null;
+        if (!isTolerant && mayHaveBadRecords)
         {
             // Nothing is sent from a file with a bad record, so that the corrected file creates no duplicates.
-            using var trial = Read();
+            using var trial = CreateReader();
             while (trial.TryRead(out _))
             {
                 cancellation.ThrowIfCancellationRequested();
             }
         }
 
-        return Read();
+        return CreateReader();
 
-        JsonRecordReader Read() => new(file, encoding, new BadRecords(file, notes, isTolerant, doubts), Make);
+        JsonRecordReader CreateReader() => new(file, encoding, new BadRecords(file, notes, isTolerant, warnings), CreateRecord);
 
-        FileRecord Make(long number, ReadOnlyMemory<byte> json)
+        FileRecord CreateRecord(long number, ReadOnlyMemory<byte> json)
         {
             using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
@@ -51,7 +54,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     {
         var guess = new JsonGuess();
         var fieldCount = 0;
-        using var reader = new JsonRecordReader(file, encoding, badRecords, Check);
+        using var reader = new JsonRecordReader(file, encoding, badRecords, AddToGuess);
         while (reader.TryRead(out _))
         {
             cancellation.ThrowIfCancellationRequested();
@@ -59,10 +62,15 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return guess.ToStruct(schemas.ValueName, schemas.Types);
 
-        FileRecord Check(long number, ReadOnlyMemory<byte> json)
+        FileRecord AddToGuess(long number, ReadOnlyMemory<byte> json)
         {
             using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
-            guess.Add(document.RootElement.ValueKind == JsonValueKind.Object ? document.RootElement : throw NoObject(), ref fieldCount);
+            if (document.RootElement.ValueKind != JsonValueKind.Object)
+            {
+                throw NoObject();
+            }
+
+            guess.Add(document.RootElement, ref fieldCount);
             return default;
         }
     }
@@ -84,22 +92,27 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
         var rounded = new RoundedNumbers();
         if (!isTolerant)
         {
-            using var trial = Read((number, _) => new FileRecord(number, 0, null, null));
+            using var trial = CreateReader((number, _) => new FileRecord(number, 0, null, null));
             while (trial.TryRead(out _))
             {
                 cancellation.ThrowIfCancellationRequested();
             }
         }
 
-        return Read((number, json) =>
+        return CreateReader(CreateRecord);
+
+        FileRecord CreateRecord(long number, ReadOnlyMemory<byte> json)
         {
             using var document = JsonDocument.Parse(json, Lenient);
-            return areTexts
-                ? new FileRecord(number, json.Length, Schema.String, JsonData.TextOf(document.RootElement))
-                : new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement, rounded));
-        });
+            if (areTexts)
+            {
+                return new FileRecord(number, json.Length, Schema.String, JsonData.TextOf(document.RootElement));
+            }
 
-        JsonRecordReader Read(Func<long, ReadOnlyMemory<byte>, FileRecord> make) =>
-            new(file, encoding, new BadRecords(file, notes, isTolerant, notices.Concat(rounded.Warnings())), make);
+            return new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement, rounded));
+        }
+
+        JsonRecordReader CreateReader(Func<long, ReadOnlyMemory<byte>, FileRecord> createRecord) =>
+            new(file, encoding, new BadRecords(file, notes, isTolerant, notices.Concat(rounded.Warnings())), createRecord);
     }
 }

@@ -58,8 +58,10 @@ internal sealed class JsonGuess
                 {
                     if (!_fields.TryGetValue(field.Name, out var guess))
                     {
-                        _fields[field.Name] = guess = new JsonGuess();
-                        if (++fieldCount > MaxFields)
+                        guess = new JsonGuess();
+                        _fields[field.Name] = guess;
+                        fieldCount++;
+                        if (fieldCount > MaxFields)
                         {
                             throw new DataException($"There are more than {MaxFields} different fields. Give them in {SchemaConfig.Value}, or use "
                                 + "SpoolDirSchemaLessJsonSourceConnector.");
@@ -74,10 +76,17 @@ internal sealed class JsonGuess
     }
 
     /// <summary>The schema of the records themselves.</summary>
-    public Schema ToStruct(string name, FieldTypes types) =>
-        Schema.OfStruct(name,
-            [.. _fields.Select(
-                field => new Field(field.Key, types == FieldTypes.None ? Schema.String.Optional() : field.Value.TypeOf($"{name}.{field.Key}")))]);
+    public Schema ToStruct(string name, FieldTypes types)
+    {
+        var fields = new List<Field>();
+        foreach (var (fieldName, guess) in _fields)
+        {
+            var schema = types == FieldTypes.None ? Schema.String.Optional() : guess.TypeOf($"{name}.{fieldName}");
+            fields.Add(new Field(fieldName, schema));
+        }
+
+        return Schema.OfStruct(name, [.. fields]);
+    }
 
     /// <summary>A number that would lose digits becomes a string.</summary>
     private static Kinds KindOf(NumberShapes shapes) => (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch

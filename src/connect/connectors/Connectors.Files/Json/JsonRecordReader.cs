@@ -24,8 +24,7 @@ internal sealed partial class JsonRecordReader(
             {
                 if (!_values.TryRead(out var json))
                 {
-                    badRecords.Report(
-                        _values.FirstComment is { } line ? $"Comments are no JSON, and are left out. The first is in line {line}." : null);
+                    badRecords.Report(FindCommentWarning());
                     record = default;
                     return false;
                 }
@@ -54,13 +53,31 @@ internal sealed partial class JsonRecordReader(
     /// Replaces each escaped half of a surrogate pair that stands alone with U+FFFD, because .NET refuses it. Programs write such halves when they
     /// cut a text within an emoji.
     /// </summary>
-    private static ReadOnlyMemory<byte> WithoutHalfCharacters(ReadOnlyMemory<byte> json) => json.Span.IndexOf("\\u"u8) < 0
-        ? json
-        : Encoding.Latin1.GetBytes(Escape()
-            .Replace(Encoding.Latin1.GetString(json.Span), match => match.Groups["half"].Success ? @"\ufffd" : match.Value));
+    private static ReadOnlyMemory<byte> WithoutHalfCharacters(ReadOnlyMemory<byte> json)
+    {
+        if (json.Span.IndexOf("\\u"u8) < 0)
+        {
+            return json;
+        }
+
+        // Latin-1 maps each byte to one character, so all other bytes stay as they are.
+        var text = Encoding.Latin1.GetString(json.Span);
+        var repaired = Escape().Replace(text, match => match.Groups["half"].Success ? @"\ufffd" : match.Value);
+        return Encoding.Latin1.GetBytes(repaired);
+    }
 
     [GeneratedRegex(@"\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(?<half>\\u[dD][89a-fA-F]..)|\\.")]
     private static partial Regex Escape();
+
+    private string? FindCommentWarning()
+    {
+        if (_values.FirstComment is not { } line)
+        {
+            return null;
+        }
+
+        return $"Comments are no JSON, and are left out. The first is in line {line}.";
+    }
 
     private FileRecord Make(ReadOnlyMemory<byte> json)
     {

@@ -113,8 +113,9 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
                 FirstComment ??= Line + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
             }
 
-            if (isComment
-                || (reader.CurrentDepth == 0 && token is not (JsonTokenType.Comment or JsonTokenType.StartObject or JsonTokenType.StartArray)))
+            var endsValue = reader.CurrentDepth == 0
+                && token is not (JsonTokenType.Comment or JsonTokenType.StartObject or JsonTokenType.StartArray);
+            if (isComment || endsValue)
             {
                 return (int)reader.BytesConsumed;
             }
@@ -153,10 +154,15 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
 
     private void Take(int length)
     {
-        var taken = _buffer.AsSpan(_start, length);
-        var lines = taken.Count((byte)'\n');
+        var consumed = _buffer.AsSpan(_start, length);
+        var lines = consumed.Count((byte)'\n');
         Line += lines;
-        _isAtLineStart = taken[^1] == '\n' || (_isAtLineStart && taken[^1] is (byte)'\r' or (byte)' ');
+        _isAtLineStart = consumed[^1] switch
+        {
+            (byte)'\n' => true,
+            (byte)'\r' or (byte)' ' => _isAtLineStart,
+            _ => false,
+        };
         _start += length;
     }
 
@@ -167,26 +173,35 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     private DataException Break(string reason)
     {
         var problem = new DataException($"line {Line}: {reason}.");
-        var mayGoOn = !_isInArray && _isAtLineStart;
-        while (true)
+        var canContinue = !_isInArray && _isAtLineStart;
+        if (!canContinue || !TrySkipLine())
         {
-            var at = mayGoOn ? _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n') : -1;
-            if (at >= 0)
+            _start = 0;
+            _end = 0;
+            _isAtEnd = true;
+            _isInArray = false;
+        }
+
+        return problem;
+    }
+
+    /// <returns>False at the end of the input.</returns>
+    private bool TrySkipLine()
+    {
+        do
+        {
+            var lineBreak = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n');
+            if (lineBreak >= 0)
             {
-                Take(at + 1);
-                return problem;
+                Take(lineBreak + 1);
+                return true;
             }
 
             _start = _end;
-            if (!mayGoOn || !Fill())
-            {
-                _start = 0;
-                _end = 0;
-                _isAtEnd = true;
-                _isInArray = false;
-                return problem;
-            }
         }
+        while (Fill());
+
+        return false;
     }
 
     /// <returns>False at the end of the input.</returns>
@@ -198,7 +213,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         }
 
         _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
-        _end = _end - _start;
+        _end -= _start;
         _start = 0;
         if (_end == _buffer.Length)
         {

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds the first number of a JSON file that arrives as a double with other digits.</summary>
+/// <summary>Finds the first number of a JSON file that loses digits when it is read as a double.</summary>
 internal sealed class RoundedNumbers
 {
     private Example? _first;
@@ -23,8 +23,14 @@ internal sealed class RoundedNumbers
         var text = JsonMarshal.GetRawUtf8Value(number);
         var end = text.IndexOfAny((byte)'e', (byte)'E');
         var mantissa = end >= 0 ? text[..end] : text;
-        if (_first is null && mantissa.ContainsAnyInRange((byte)'1', (byte)'9')
-            && !(double.IsNormal(value) && NumberNotation.ShapesOf(text).HasFlag(NumberShapes.Point)))
+        var isZero = !mantissa.ContainsAnyInRange((byte)'1', (byte)'9');
+        if (_first is not null || isZero)
+        {
+            return value;
+        }
+
+        var keepsDigits = double.IsNormal(value) && NumberNotation.ShapesOf(text).HasFlag(NumberShapes.Point);
+        if (!keepsDigits)
         {
             _first = Example.Of(text, 0);
         }

@@ -28,7 +28,7 @@ internal sealed class BinaryFormat : FileFormat
             using var content = file.OpenContent();
             using var bytes = new MemoryStream();
             var block = new byte[64 << 10];
-            while (content.Read(block) is var count and > 0)
+            for (var count = content.Read(block); count > 0; count = content.Read(block))
             {
                 if (bytes.Length + count > MaxFileLength)
                 {

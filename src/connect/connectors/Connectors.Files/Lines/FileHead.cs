@@ -21,12 +21,21 @@ internal sealed class FileHead
     public static FileHead Of(SafeFileHandle file)
     {
         var bytes = new byte[MaxBytes];
-        return new FileHead(bytes[..RandomAccess.Read(file, bytes, 0)]);
+        var count = RandomAccess.Read(file, bytes, 0);
+        return new FileHead(bytes[..count]);
     }
 
     /// <summary>A fingerprint of these bytes, up to a position in the file.</summary>
-    public string PrintBefore(long position) =>
-        position >= _bytes.Length ? _whole ??= FingerprintOf(_bytes) : FingerprintOf(_bytes.AsSpan(0, (int)position));
+    public string PrintBefore(long position)
+    {
+        if (position < _bytes.Length)
+        {
+            return FingerprintOf(_bytes.AsSpan(0, (int)position));
+        }
+
+        _whole ??= FingerprintOf(_bytes);
+        return _whole;
+    }
 
     private static string FingerprintOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
 }

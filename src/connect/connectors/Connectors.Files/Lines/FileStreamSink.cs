@@ -79,14 +79,19 @@ internal sealed class FileStreamSinkTask : SinkTask
 
     public override async ValueTask DisposeAsync()
     {
-        await (_file?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_file is not null)
+        {
+            await _file.DisposeAsync();
+        }
+
         await base.DisposeAsync();
     }
 
     private static bool EndsWithinLine(string path)
     {
         // Pipes and devices have no length.
-        if (new FileInfo(path) is not { Exists: true, Length: > 0 and var length })
+        var info = new FileInfo(path);
+        if (!info.Exists || info.Length == 0)
         {
             return false;
         }
@@ -95,7 +100,7 @@ internal sealed class FileStreamSinkTask : SinkTask
         {
             using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             Span<byte> last = stackalloc byte[1];
-            return RandomAccess.Read(file, last, length - 1) == 1 && last[0] != '\n';
+            return RandomAccess.Read(file, last, info.Length - 1) == 1 && last[0] != '\n';
         }
         catch (UnauthorizedAccessException)
         {

@@ -56,7 +56,7 @@ public sealed class FileStreamSourceConnector : SourceConnector
         {
             Default = "2000",
             Importance = ConfigImportance.Low,
-            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null,
+            FindProblem = SpoolConfig.AtLeast(1),
         },
     ];
 }
@@ -82,11 +82,14 @@ internal sealed class FileStreamSourceTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _path, _topic, _batchSize) = (context, config.GetString(FileStreamSourceConnector.File),
-            config.GetString(FileStreamSourceConnector.Topic), config.GetInt(FileStreamSourceConnector.BatchSize));
+        _context = context;
+        _path = config.GetString(FileStreamSourceConnector.File);
+        _topic = config.GetString(FileStreamSourceConnector.Topic);
+        _batchSize = config.GetInt(FileStreamSourceConnector.BatchSize);
         _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.Name] = _path };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
-        _read = (offset?.GetValueOrDefault(LineOffset.Key) as long? ?? 0, offset?.GetValueOrDefault(LineOffset.PrintKey) as string);
+        _read.Position = offset?.GetValueOrDefault(LineOffset.Key) as long? ?? 0;
+        _read.Print = offset?.GetValueOrDefault(LineOffset.PrintKey) as string;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -117,7 +120,8 @@ internal sealed class FileStreamSourceTask : SourceTask
         while (lines.Count < _batchSize && _reader is not null && _reader.TryRead(out var line))
         {
             var isFirst = lines.Count == 0 && _read.Position == 0;
-            lines.Add((isFirst ? line.TrimStart('\uFEFF') : line, _reader.Position));
+            var text = isFirst ? line.TrimStart('\uFEFF') : line;
+            lines.Add((text, _reader.Position));
         }
 
         if (lines.Count == 0)
@@ -153,13 +157,14 @@ internal sealed class FileStreamSourceTask : SourceTask
         {
             Report(null);
             _read.Print = CheckedHead(file).PrintBefore(_read.Position);
-            if (file.Length <= _file?.Length)
+            if (_file is not null && file.Length <= _file.Length)
             {
                 return false;
             }
 
             file.Position = _read.Position;
             _reader = new LineReader(file, MaxLineBytes, _read.Position);
+            // After the swap, the finally block closes the previous file.
             (_file, file) = (file, _file);
             return true;
         }
@@ -201,14 +206,19 @@ internal sealed class FileStreamSourceTask : SourceTask
     private FileHead CheckedHead(FileStream file)
     {
         var head = FileHead.Of(file.SafeFileHandle);
-        var problem = file.Length < _read.Position ? $"has {file.Length} bytes, and {_read.Position} were read before"
-            : _read.Print is { } print && print != head.PrintBefore(_read.Position) ? $"does not begin with the {_read.Position} bytes that were read"
-            : null;
-        if (problem is not null)
+        if (file.Length < _read.Position)
         {
-            throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it from its beginning.");
+            throw CreateReplacedFileError($"has {file.Length} bytes, and {_read.Position} were read before");
+        }
+
+        if (_read.Print is { } fingerprint && fingerprint != head.PrintBefore(_read.Position))
+        {
+            throw CreateReplacedFileError($"does not begin with the {_read.Position} bytes that were read");
         }
 
         return head;
     }
+
+    private ConnectException CreateReplacedFileError(string problem) =>
+        new($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it from its beginning.");
 }

@@ -32,7 +32,12 @@ internal sealed class LineOffset(long position, FileHead head) : IReadOnlyDictio
 
     public bool TryGetValue(string key, out object? value)
     {
-        value = key == Key ? position : key == PrintKey ? head.PrintBefore(position) : null;
+        value = key switch
+        {
+            Key => position,
+            PrintKey => head.PrintBefore(position),
+            _ => null,
+        };
         return value is not null;
     }
 

@@ -32,12 +32,18 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         while (true)
         {
             var rest = _buffer.AsSpan(_start, _end - _start);
-            var at = rest[_searched..].IndexOf((byte)'\n');
-            if (at >= 0)
+            var lineBreak = rest[_searched..].IndexOf((byte)'\n');
+            if (lineBreak >= 0)
             {
-                var length = _searched + at;
-                line = Utf8.GetString(rest[..(length > 0 && rest[length - 1] == '\r' ? length - 1 : length)]);
-                FirstInvalid ??= System.Text.Unicode.Utf8.IsValid(rest[..length]) ? null : Position;
+                var length = _searched + lineBreak;
+                var bytes = rest[..length];
+                var content = bytes.EndsWith((byte)'\r') ? bytes[..^1] : bytes;
+                line = Utf8.GetString(content);
+                if (FirstInvalid is null && !System.Text.Unicode.Utf8.IsValid(bytes))
+                {
+                    FirstInvalid = Position;
+                }
+
                 Take(length + 1);
                 return true;
             }
@@ -63,14 +69,18 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     /// <summary>Skips a line that is too long.</summary>
     public void SkipLine()
     {
-        while (_buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n') is var at)
+        do
         {
-            Take(at < 0 ? _end - _start : at + 1);
-            if (at >= 0 || !Fill())
+            var lineBreak = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n');
+            if (lineBreak >= 0)
             {
+                Take(lineBreak + 1);
                 return;
             }
+
+            Take(_end - _start);
         }
+        while (Fill());
     }
 
     public void Dispose() => stream.Dispose();
@@ -78,7 +88,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     private void Take(int count)
     {
         Position += count;
-        _start = _start + count;
+        _start += count;
         _searched = 0;
     }
 
@@ -88,7 +98,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         if (_start > 0)
         {
             _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
-            _end = _end - _start;
+            _end -= _start;
             _start = 0;
         }
 

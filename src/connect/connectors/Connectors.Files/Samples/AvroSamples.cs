@@ -28,10 +28,12 @@ internal sealed class AvroSamples
             using var json = JsonDocument.Parse(text, Lenient);
             var samples = new AvroSamples();
             var part = samples.Of(json.RootElement, default);
-            return part.Schema.Type != SchemaType.Struct ? throw new FormatException("It must be the schema of a record")
-                : new SampleKind(part.Schema, null, (number, random) => part.Make(number, random) is Struct record
-                    ? [.. part.Schema.Fields.Select(field => record.WithoutDefault(field.Name))]
-                    : []);
+            if (part.Schema.Type != SchemaType.Struct)
+            {
+                throw new FormatException("It must be the schema of a record");
+            }
+
+            return new SampleKind(part.Schema, null, (number, random) => GenerateFieldValues(part, number, random));
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException or DataException
             or OverflowException)
@@ -40,9 +42,23 @@ internal sealed class AvroSamples
         }
     }
 
+    private static object?[] GenerateFieldValues(Part part, long number, Random random)
+    {
+        if (part.Make(number, random) is not Struct record)
+        {
+            return [];
+        }
+
+        return [.. part.Schema.Fields.Select(field => record.WithoutDefault(field.Name))];
+    }
+
+    private static JsonElement? FindProperty(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var value) ? value : null;
+
     private Part Of(JsonElement type, JsonElement arguments)
     {
-        if (++_depth > DeepestType)
+        _depth++;
+        if (_depth > DeepestType)
         {
             throw new FormatException("The types are nested too deeply, or within themselves");
         }
@@ -51,75 +67,109 @@ internal sealed class AvroSamples
         {
             JsonValueKind.String => OfName(type.GetString()!, type, arguments),
             JsonValueKind.Array => OfUnion(type, arguments),
-            JsonValueKind.Object => OfObject(type, type.TryGetProperty(Arguments, out var own) ? own : arguments),
+            JsonValueKind.Object => OfObject(type, FindProperty(type, Arguments) ?? arguments),
             _ => throw new FormatException($"{type} is no type"),
         };
         _depth--;
         return part;
     }
 
-    private Part OfObject(JsonElement type, JsonElement arguments) =>
-        type.GetProperty("type") is { ValueKind: JsonValueKind.String } name
-            ? OfName(name.GetString()!, type, arguments)
-            : Of(type.GetProperty("type"), arguments);
+    private Part OfObject(JsonElement type, JsonElement arguments)
+    {
+        var inner = type.GetProperty("type");
+        if (inner.ValueKind == JsonValueKind.String)
+        {
+            return OfName(inner.GetString()!, type, arguments);
+        }
+
+        return Of(inner, arguments);
+    }
 
     private Part OfUnion(JsonElement types, JsonElement arguments)
     {
-        var others = types.EnumerateArray().Where(type => type.ValueKind != JsonValueKind.String || type.GetString() != "null").ToList();
-        if (others.Count != 1)
+        var nonNullTypes = types.EnumerateArray().Where(type => type.ValueKind != JsonValueKind.String || type.GetString() != "null").ToList();
+        if (nonNullTypes.Count != 1)
         {
             throw new FormatException("A union may have null and one other type");
         }
 
-        var part = Of(others[0], arguments);
-        return others.Count == types.GetArrayLength()
-            ? part
-            : new Part(part.Schema.Optional(), (number, random) => random.Next(2) == 0 ? null : part.Make(number, random));
+        var part = Of(nonNullTypes[0], arguments);
+        if (nonNullTypes.Count == types.GetArrayLength())
+        {
+            return part;
+        }
+
+        return new Part(part.Schema.Optional(), GenerateValueOrNull);
+
+        object? GenerateValueOrNull(long number, Random random) =>
+            random.Next(2) == 0 ? null : part.Make(number, random);
     }
 
     private Part OfName(string name, JsonElement type, JsonElement arguments)
     {
-        var logical = type.ValueKind == JsonValueKind.Object && type.TryGetProperty("logicalType", out var found) ? found.GetString() : null;
-        var given = new SampleArguments(arguments);
+        var logical = type.ValueKind == JsonValueKind.Object ? FindProperty(type, "logicalType")?.GetString() : null;
+        var hints = new SampleArguments(arguments);
         return (name, logical) switch
         {
-            ("record", _) => OfRecord(type, given),
-            ("enum", _) =>
-                Named(type, new Part(Schema.String, OptionsOf(Schema.String, given)
-                    ?? Pick([.. type.GetProperty("symbols").EnumerateArray().Select(symbol => (object?)symbol.GetString())]))),
-            ("array", _) => OfArray(type, given),
-            ("map", _) => OfMap(type, given),
-            ("fixed", _) => Named(type, new Part(Schema.Bytes, Bytes(type.GetProperty("size").GetInt32(), type.GetProperty("size").GetInt32()))),
+            ("record", _) => OfRecord(type, hints),
+            ("enum", _) => ParseEnum(type, hints),
+            ("array", _) => OfArray(type, hints),
+            ("map", _) => OfMap(type, hints),
+            ("fixed", _) => ParseFixed(type),
             ("int", "date") =>
-                Plain(LogicalTypes.DateSchema, given.Whole(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
+                CreateScalar(LogicalTypes.DateSchema, hints.Whole(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
             ("int", "time-millis") =>
-                Plain(LogicalTypes.TimeSchema, given.Whole(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
+                CreateScalar(LogicalTypes.TimeSchema, hints.Whole(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
             ("long", "timestamp-millis") =>
-                Plain(LogicalTypes.TimestampSchema, given.Whole(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
-            ("bytes", "decimal") => OfDecimal(type.TryGetProperty("scale", out var scale) ? scale.GetInt32() : 0, given),
-            ("int", _) => Plain(Schema.Int32, given.Whole(int.MinValue, int.MaxValue), value => checked((int)value)),
-            ("long", _) => Plain(Schema.Int64, given.Whole(long.MinValue, long.MaxValue), value => value),
-            ("float", _) => Plain(Schema.Float32, given.Number(0, 1), value => (float)value),
-            ("double", _) => Plain(Schema.Float64, given.Number(0, 1), value => value),
-            ("boolean", _) => Plain(Schema.Boolean, given.Flag(), value => value),
-            ("string", _) => new Part(Schema.String, OptionsOf(Schema.String, given) ?? TextOf(given)),
-            ("bytes", _) => new Part(Schema.Bytes, Bytes(given.Length().Least, given.Length().Greatest)),
-            _ => _named.TryGetValue(name.Split('.')[^1], out var known) ? known : throw new FormatException($"'{name}' is no type"),
+                CreateScalar(LogicalTypes.TimestampSchema, hints.Whole(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
+            ("bytes", "decimal") => OfDecimal(FindProperty(type, "scale")?.GetInt32() ?? 0, hints),
+            ("int", _) => CreateScalar(Schema.Int32, hints.Whole(int.MinValue, int.MaxValue), value => checked((int)value)),
+            ("long", _) => CreateScalar(Schema.Int64, hints.Whole(long.MinValue, long.MaxValue), value => value),
+            ("float", _) => CreateScalar(Schema.Float32, hints.Number(0, 1), value => (float)value),
+            ("double", _) => CreateScalar(Schema.Float64, hints.Number(0, 1), value => value),
+            ("boolean", _) => CreateScalar(Schema.Boolean, hints.Flag(), value => value),
+            ("string", _) => new Part(Schema.String, OptionsOf(Schema.String, hints) ?? TextOf(hints)),
+            ("bytes", _) => new Part(Schema.Bytes, Bytes(hints.Length().Least, hints.Length().Greatest)),
+            _ => _named.GetValueOrDefault(name.Split('.')[^1]) ?? throw new FormatException($"'{name}' is no type"),
         };
 
-        Part Plain<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) =>
-            new(schema, OptionsOf(schema, given) ?? ((number, random) => convert(make(number, random))));
+        Part CreateScalar<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) =>
+            new(schema, OptionsOf(schema, hints) ?? ((number, random) => convert(make(number, random))));
     }
 
-    private Part OfRecord(JsonElement type, SampleArguments given)
+    private Part ParseEnum(JsonElement type, SampleArguments hints)
     {
-        var fields = type.GetProperty("fields").EnumerateArray()
-            .Select(field => (Name: field.GetProperty("name").GetString()!,
-            Part: Of(field.GetProperty("type"), field.TryGetProperty(Arguments, out var own) ? own : default))).ToList();
+        var generate = OptionsOf(Schema.String, hints);
+        if (generate is null)
+        {
+            var symbols = type.GetProperty("symbols").EnumerateArray().Select(symbol => symbol.GetString());
+            generate = Pick([.. symbols]);
+        }
+
+        return Named(type, new Part(Schema.String, generate));
+    }
+
+    private Part ParseFixed(JsonElement type)
+    {
+        var size = type.GetProperty("size").GetInt32();
+        return Named(type, new Part(Schema.Bytes, Bytes(size, size)));
+    }
+
+    private (string Name, Part Part) ParseField(JsonElement field)
+    {
+        var name = field.GetProperty("name").GetString()!;
+        return (name, Of(field.GetProperty("type"), FindProperty(field, Arguments) ?? default));
+    }
+
+    private Part OfRecord(JsonElement type, SampleArguments hints)
+    {
+        var fields = type.GetProperty("fields").EnumerateArray().Select(ParseField).ToList();
         var name = type.GetProperty("name").GetString()!;
-        var schema = Schema.OfStruct(type.TryGetProperty("namespace", out var space) ? $"{space.GetString()}.{name}" : name,
-            [.. fields.Select(field => new Field(field.Name, field.Part.Schema))]);
-        return Named(type, new Part(schema, OptionsOf(schema, given) ?? ((number, random) =>
+        var fullName = type.TryGetProperty("namespace", out var space) ? $"{space.GetString()}.{name}" : name;
+        var schema = Schema.OfStruct(fullName, [.. fields.Select(field => new Field(field.Name, field.Part.Schema))]);
+        return Named(type, new Part(schema, OptionsOf(schema, hints) ?? GenerateRecord));
+
+        Struct GenerateRecord(long number, Random random)
         {
             var record = new Struct(schema);
             foreach (var (field, part) in fields)
@@ -128,25 +178,32 @@ internal sealed class AvroSamples
             }
 
             return record;
-        })));
+        }
     }
 
-    private Part OfArray(JsonElement type, SampleArguments given)
+    private Part OfArray(JsonElement type, SampleArguments hints)
     {
         var item = Of(type.GetProperty("items"), default);
         var schema = Schema.OfArray(item.Schema);
-        var (least, greatest) = given.Length();
-        return new Part(schema, OptionsOf(schema, given)
-            ?? ((number, random) => Enumerable.Range(0, random.Next(least, greatest)).Select(_ => item.Make(number, random)).ToList()));
+        var (least, greatest) = hints.Length();
+        return new Part(schema, OptionsOf(schema, hints) ?? GenerateArray);
+
+        List<object?> GenerateArray(long number, Random random)
+        {
+            var count = random.Next(least, greatest);
+            return Enumerable.Range(0, count).Select(_ => item.Make(number, random)).ToList();
+        }
     }
 
-    private Part OfMap(JsonElement type, SampleArguments given)
+    private Part OfMap(JsonElement type, SampleArguments hints)
     {
         var item = Of(type.GetProperty("values"), default);
         var schema = Schema.OfMap(Schema.String, item.Schema);
-        var (least, greatest) = given.Length();
-        var keys = _texts.Of(new SampleArguments(given.Find("keys") ?? default));
-        return new Part(schema, OptionsOf(schema, given) ?? ((number, random) =>
+        var (least, greatest) = hints.Length();
+        var keys = _texts.Of(new SampleArguments(hints.Find("keys") ?? default));
+        return new Part(schema, OptionsOf(schema, hints) ?? GenerateMap);
+
+        Dictionary<object, object?> GenerateMap(long number, Random random)
         {
             var map = new Dictionary<object, object?>();
             for (var left = random.Next(least, greatest); left > 0; left--)
@@ -155,35 +212,45 @@ internal sealed class AvroSamples
             }
 
             return map;
-        }));
+        }
     }
 
-    private static Part OfDecimal(int scale, SampleArguments given)
+    private static Part OfDecimal(int scale, SampleArguments hints)
     {
         var schema = LogicalTypes.DecimalSchema(scale);
-        var number = given.Number(0, 100);
-        return new Part(schema,
-            OptionsOf(schema, given) ?? ((index, random) => ((BigDecimal)Math.Round((decimal)number(index, random), scale)).WithScale(scale)));
+        var generateNumber = hints.Number(0, 100);
+        return new Part(schema, OptionsOf(schema, hints) ?? GenerateDecimal);
+
+        object GenerateDecimal(long index, Random random)
+        {
+            var rounded = Math.Round((decimal)generateNumber(index, random), scale);
+            return ((BigDecimal)rounded).WithScale(scale);
+        }
     }
 
-    private Maker TextOf(SampleArguments given)
+    private Maker TextOf(SampleArguments hints)
     {
-        var make = _texts.Of(given);
+        var make = _texts.Of(hints);
         return (number, random) => make(number, random);
     }
 
-    private Part Named(JsonElement type, Part part) => _named[type.GetProperty("name").GetString()!] = part;
+    private Part Named(JsonElement type, Part part)
+    {
+        _named[type.GetProperty("name").GetString()!] = part;
+        return part;
+    }
 
     private static Maker Bytes(int least, int greatest) => (_, random) =>
     {
-        var bytes = new byte[least == greatest ? least : random.Next(least, greatest)];
+        var length = least == greatest ? least : random.Next(least, greatest);
+        var bytes = new byte[length];
         random.NextBytes(bytes);
         return bytes;
     };
 
-    private static Maker? OptionsOf(Schema schema, SampleArguments given)
+    private static Maker? OptionsOf(Schema schema, SampleArguments hints)
     {
-        if (given.Find("options") is not { } options)
+        if (hints.Find("options") is not { } options)
         {
             return null;
         }
@@ -199,5 +266,6 @@ internal sealed class AvroSamples
 
     private static Maker Pick(object?[] values) => (_, random) => values[random.Next(values.Length)];
 
+    /// <summary>A type of the schema, with the generator of its values.</summary>
     private sealed record Part(Schema Schema, Maker Make);
 }

@@ -18,8 +18,11 @@ public sealed class DatagenConnector : SourceConnector
     internal const string Seed = "random.seed";
     internal const string Task = "task.id";
 
-    private static readonly Dictionary<string, SampleKind> Kinds = new[] { ShopSamples.All, WebSamples.All, CompanySamples.All,
-        MachineSamples.All }.SelectMany(kinds => kinds).ToDictionary(StringComparer.OrdinalIgnoreCase);
+    private static readonly Dictionary<string, SampleKind> Kinds = ShopSamples.All
+        .Concat(WebSamples.All)
+        .Concat(CompanySamples.All)
+        .Concat(MachineSamples.All)
+        .ToDictionary(StringComparer.OrdinalIgnoreCase);
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
@@ -59,8 +62,7 @@ public sealed class DatagenConnector : SourceConnector
         }
         catch (ConfigException e)
         {
-            return new([new ConfigProblem(e.Message.Contains(SchemaFile, StringComparison.Ordinal) ? SchemaFile
-                : e.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField, e.Message)]);
+            return new([new ConfigProblem(FindInvalidSetting(e), e.Message)]);
         }
     }
 
@@ -80,20 +82,52 @@ public sealed class DatagenConnector : SourceConnector
     /// <exception cref="ConfigException">The schema cannot be used, or it lacks the key's field.</exception>
     internal static SampleKind KindOf(ConfigValues config, Action<string>? tell = null)
     {
-        var kind = config.Find(SchemaText) is { Length: > 0 } text ? AvroSamples.Read(SchemaText, text)
-            : config.Find(SchemaFile) is { Length: > 0 } file ? AvroSamples.Read(SchemaFile, ReadFile(file, tell))
-            : Kinds[config.GetString(Kind)];
-        return config.Find(KeyField) is not { Length: > 0 } field ? kind
-            : kind.Schema.FieldOf(field) is not null ? kind with { KeyField = field }
-            : throw new ConfigException(KeyField, field,
-                $"The fields are {string.Join(", ", kind.Schema.Fields.Select(known => known.Name))}");
+        var kind = LoadKind(config, tell);
+        var field = config.Find(KeyField);
+        if (string.IsNullOrEmpty(field))
+        {
+            return kind;
+        }
+
+        if (kind.Schema.FieldOf(field) is null)
+        {
+            var names = string.Join(", ", kind.Schema.Fields.Select(known => known.Name));
+            throw new ConfigException(KeyField, field, $"The fields are {names}");
+        }
+
+        return kind with { KeyField = field };
     }
 
-    private static string ReadFile(string path, Action<string>? tell)
+    private static SampleKind LoadKind(ConfigValues config, Action<string>? reportNotice)
+    {
+        if (config.Find(SchemaText) is { Length: > 0 } text)
+        {
+            return AvroSamples.Read(SchemaText, text);
+        }
+
+        if (config.Find(SchemaFile) is { Length: > 0 } file)
+        {
+            return AvroSamples.Read(SchemaFile, ReadFile(file, reportNotice));
+        }
+
+        return Kinds[config.GetString(Kind)];
+    }
+
+    private static string FindInvalidSetting(ConfigException error)
+    {
+        if (error.Message.Contains(SchemaFile, StringComparison.Ordinal))
+        {
+            return SchemaFile;
+        }
+
+        return error.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField;
+    }
+
+    private static string ReadFile(string path, Action<string>? reportNotice)
     {
         try
         {
-            return TextFile.Decode(File.ReadAllBytes(path), Comments.Json, notice => tell?.Invoke($"{path}: {notice}"));
+            return TextFile.Decode(File.ReadAllBytes(path), Comments.Json, notice => reportNotice?.Invoke($"{path}: {notice}"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or EncodingException)
         {
@@ -118,11 +152,16 @@ internal sealed class DatagenTask : SourceTask
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.Task) ?? "0", CultureInfo.InvariantCulture);
-        (_topic, _kind, _pause, _count) = (config.GetString(DatagenConnector.Topic), DatagenConnector.KindOf(config),
-            config.GetLong(DatagenConnector.Pause), config.GetLong(DatagenConnector.Count));
-        _seed = (config.Find(DatagenConnector.Seed) is null ? Random.Shared.NextInt64(int.MaxValue) : config.GetLong(DatagenConnector.Seed)) + task;
+        _topic = config.GetString(DatagenConnector.Topic);
+        _kind = DatagenConnector.KindOf(config);
+        _pause = config.GetLong(DatagenConnector.Pause);
+        _count = config.GetLong(DatagenConnector.Count);
+        var hasSeed = config.Find(DatagenConnector.Seed) is not null;
+        var baseSeed = hasSeed ? config.GetLong(DatagenConnector.Seed) : Random.Shared.NextInt64(int.MaxValue);
+        _seed = baseSeed + task;
         _partition = new Dictionary<string, object?> { [DatagenConnector.Task] = task };
-        _next = (await context.FindOffsetAsync(_partition, cancellation))?.GetValueOrDefault(Iteration) as long? ?? 0;
+        var offset = await context.FindOffsetAsync(_partition, cancellation);
+        _next = offset?.GetValueOrDefault(Iteration) as long? ?? 0;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -137,17 +176,41 @@ internal sealed class DatagenTask : SourceTask
             await System.Threading.Tasks.Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.NextInt64(_pause + 1)), cancellation);
         }
 
-        var count = _pause > 0 ? 1 : _count > 0 ? Math.Min(MaxConcurrency, _count - _next) : MaxConcurrency;
+        var count = GetBatchSize();
         var records = new List<SourceRecord>();
-        for (var i = 0; i < count; i++, _next++)
+        for (var i = 0; i < count; i++)
         {
-            // Each record has its own random generator, so that a restarted task continues with the same data.
-            var value = _kind.MakeRecord(_next, new Random(unchecked((int)((_seed * 1_000_003) + _next))));
-            var (keySchema, key) = _kind.KeyField is { } field ? (_kind.Schema.FieldOf(field)!.Schema, value[field]) : default;
-            records.Add(new SourceRecord(_partition, new Dictionary<string, object?> { [Iteration] = _next + 1 }, _topic, value.Schema, value,
-                keySchema, key));
+            records.Add(GenerateRecord(_next));
+            _next++;
         }
 
         return records;
+    }
+
+    private long GetBatchSize()
+    {
+        if (_pause > 0)
+        {
+            return 1;
+        }
+
+        return _count > 0 ? Math.Min(MaxConcurrency, _count - _next) : MaxConcurrency;
+    }
+
+    private SourceRecord GenerateRecord(long iteration)
+    {
+        // Each record has its own random generator, so that a restarted task continues with the same data.
+        var random = new Random(unchecked((int)((_seed * 1_000_003) + iteration)));
+        var value = _kind.MakeRecord(iteration, random);
+        Schema? keySchema = null;
+        object? key = null;
+        if (_kind.KeyField is { } field)
+        {
+            keySchema = _kind.Schema.FieldOf(field)!.Schema;
+            key = value[field];
+        }
+
+        var offset = new Dictionary<string, object?> { [Iteration] = iteration + 1 };
+        return new SourceRecord(_partition, offset, _topic, value.Schema, value, keySchema, key);
     }
 }

@@ -21,9 +21,12 @@ internal readonly struct SampleArguments(JsonElement json)
             return (number, _) => (long)iterate(number);
         }
 
-        (least, greatest) = Find("range") is { } range
-            ? (BoundOf(range, "min")?.GetInt64() ?? least, BoundOf(range, "max")?.GetInt64() ?? greatest)
-            : (least, greatest);
+        if (Find("range") is { } range)
+        {
+            least = BoundOf(range, "min")?.GetInt64() ?? least;
+            greatest = BoundOf(range, "max")?.GetInt64() ?? greatest;
+        }
+
         Check(least < greatest);
         return (_, random) => random.NextInt64(least, greatest);
     }
@@ -36,9 +39,12 @@ internal readonly struct SampleArguments(JsonElement json)
             return (number, _) => (double)iterate(number);
         }
 
-        (least, greatest) = Find("range") is { } range
-            ? (BoundOf(range, "min")?.GetDouble() ?? least, BoundOf(range, "max")?.GetDouble() ?? greatest)
-            : (least, greatest);
+        if (Find("range") is { } range)
+        {
+            least = BoundOf(range, "min")?.GetDouble() ?? least;
+            greatest = BoundOf(range, "max")?.GetDouble() ?? greatest;
+        }
+
         Check(least < greatest);
         return (_, random) => least + (random.NextDouble() * (greatest - least));
     }
@@ -57,9 +63,19 @@ internal readonly struct SampleArguments(JsonElement json)
             return (1, 11);
         }
 
-        var (least, greatest) = length.ValueKind == JsonValueKind.Number
-            ? (length.GetInt32(), length.GetInt32() + 1)
-            : (BoundOf(length, "min")?.GetInt32() ?? 0, length.GetProperty("max").GetInt32());
+        int least;
+        int greatest;
+        if (length.ValueKind == JsonValueKind.Number)
+        {
+            least = length.GetInt32();
+            greatest = least + 1;
+        }
+        else
+        {
+            least = BoundOf(length, "min")?.GetInt32() ?? 0;
+            greatest = length.GetProperty("max").GetInt32();
+        }
+
         Check(least >= 0 && least < greatest && greatest <= MaxItems);
         return (least, greatest);
     }
@@ -77,10 +93,19 @@ internal readonly struct SampleArguments(JsonElement json)
 
         var start = iteration.GetProperty("start").GetDecimal();
         var restart = BoundOf(iteration, "restart")?.GetDecimal();
-        var step = BoundOf(iteration, "step")?.GetDecimal() ?? (restart < start ? -1 : 1);
-        Check(step != 0 && (restart is null || (restart - start) / step > 0));
-        var length = restart is { } end ? (long)Math.Ceiling((end - start) / step) : long.MaxValue;
-        return number => start + (number % length * step);
+        var defaultStep = restart < start ? -1 : 1;
+        var step = BoundOf(iteration, "step")?.GetDecimal() ?? defaultStep;
+        Check(step != 0);
+
+        var period = long.MaxValue;
+        if (restart is { } end)
+        {
+            var stepCount = (end - start) / step;
+            Check(stepCount > 0);
+            period = (long)Math.Ceiling(stepCount);
+        }
+
+        return number => start + (number % period * step);
     }
 
     private static JsonElement? BoundOf(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : null;

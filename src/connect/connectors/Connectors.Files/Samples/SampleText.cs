@@ -16,10 +16,28 @@ internal sealed partial class SampleText
     {
         var prefix = given.TextOf("prefix");
         var suffix = given.TextOf("suffix");
-        var make = given.Iteration() is { } iterate ? (number, _) => iterate(number).ToString(CultureInfo.InvariantCulture)
-            : given.Find("regex") is { } regex ? Matching(regex.GetString()!)
-            : Plain(given.Length());
-        return prefix.Length + suffix.Length == 0 ? make : (number, random) => $"{prefix}{make(number, random)}{suffix}";
+        var generate = ChooseGenerator(given);
+        if (prefix.Length == 0 && suffix.Length == 0)
+        {
+            return generate;
+        }
+
+        return (number, random) => $"{prefix}{generate(number, random)}{suffix}";
+    }
+
+    private Func<long, Random, string> ChooseGenerator(SampleArguments arguments)
+    {
+        if (arguments.Iteration() is { } iterate)
+        {
+            return (number, _) => iterate(number).ToString(CultureInfo.InvariantCulture);
+        }
+
+        if (arguments.Find("regex") is { } regex)
+        {
+            return Matching(regex.GetString()!);
+        }
+
+        return Plain(arguments.Length());
     }
 
     private static Func<long, Random, string> Plain((int Least, int Greatest) length) => (_, random) =>
@@ -33,10 +51,10 @@ internal sealed partial class SampleText
             throw new FormatException($"The expression '{regex}' repeats something more than {MaxRepeats} times");
         }
 
-        Xeger made;
+        Xeger generator;
         try
         {
-            made = new Xeger(regex, _chance);
+            generator = new Xeger(regex, _chance);
         }
         catch (ArgumentException e)
         {
@@ -46,7 +64,7 @@ internal sealed partial class SampleText
         return (_, random) =>
         {
             _chance.Source = random;
-            return made.Generate();
+            return generator.Generate();
         };
     }
 

@@ -22,87 +22,256 @@ internal static class ShopSamples
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
-        ["orders"] = SampleKind.Of("ksql.orders", "orderid",
-            [Long("ordertime"), Int("orderid"), Text("itemid"), Double("orderunits"), new("address", Address)], (number, random) =>
+        ["orders"] = DefineOrders(),
+        ["purchases"] = DefinePurchases(),
+        ["transactions"] = DefineTransactions(),
+        ["stores"] = DefineStores(),
+        ["credit_cards"] = DefineCreditCards(),
+        ["inventory"] = DefineInventory(),
+        ["product"] = DefineProduct(),
+        ["shoes"] = DefineShoes(),
+        ["shoe_customers"] = DefineShoeCustomers(),
+        ["shoe_orders"] = DefineShoeOrders(),
+        ["shoe_clickstream"] = DefineShoeClickstream(),
+        ["pizza_orders"] = DefinePizzaOrders(),
+        ["pizza_orders_completed"] = DefinePizzaOrdersCompleted(),
+        ["pizza_orders_cancelled"] = DefinePizzaOrdersCancelled(),
+    };
+
+    private static SampleKind DefineOrders() => SampleKind.Of(
+        "ksql.orders",
+        keyField: "orderid",
+        [Long("ordertime"), Int("orderid"), Text("itemid"), Double("orderunits"), new("address", Address)],
+        (number, random) =>
         [
-            random.TimeMs(), (int)number, $"Item_{random.Between(1, 999)}",
-            random.Between(1, 48) / 4d,
-            new Struct(Address) { ["city"] = $"City_{random.Between(1, 99)}", ["state"] = $"State_{random.Between(1, 99)}",
-                ["zipcode"] = random.NextInt64(10_000, 100_000) },
-        ]),
-        ["purchases"] = SampleKind.Of("datagen.example.purchase", "id",
-            [Long("id"), Text("item_type"), Long("quantity"), new("price_per_unit", LogicalTypes.DecimalSchema(2))], (number, random) =>
-            [number, random.Pick(Goods), random.NextInt64(1, 11), new BigDecimal(random.Between(299, 14_999), 2)]),
-        ["transactions"] = SampleKind.Of("datagen.example.transactions", "transaction_id",
-            [Long("transaction_id"), Long("card_id"), Text("user_id"), Long("purchase_id"), Int("store_id")], (number, random) =>
-            [number + 1, random.NextInt64(1, 25), $"User_{random.Between(1, 9)}", number, random.Between(1, 7)]),
-        ["stores"] = SampleKind.Of("datagen.example.stores", "store_id", [Int("store_id"), Text("city"), Text("state")], (_, random) =>
+            random.TimeMs(), // ordertime
+            (int)number, // orderid
+            $"Item_{random.Between(1, 999)}", // itemid
+            random.Between(1, 48) / 4d, // orderunits
+            new Struct(Address)
+            {
+                ["city"] = $"City_{random.Between(1, 99)}",
+                ["state"] = $"State_{random.Between(1, 99)}",
+                ["zipcode"] = random.NextInt64(10_000, 100_000),
+            },
+        ]);
+
+    private static SampleKind DefinePurchases() => SampleKind.Of(
+        "datagen.example.purchase",
+        keyField: "id",
+        [Long("id"), Text("item_type"), Long("quantity"), new("price_per_unit", LogicalTypes.DecimalSchema(2))],
+        (number, random) =>
+        [
+            number, // id
+            random.Pick(Goods), // item_type
+            random.NextInt64(1, 11), // quantity
+            new BigDecimal(random.Between(299, 14_999), 2), // price_per_unit
+        ]);
+
+    private static SampleKind DefineTransactions() => SampleKind.Of(
+        "datagen.example.transactions",
+        keyField: "transaction_id",
+        [Long("transaction_id"), Long("card_id"), Text("user_id"), Long("purchase_id"), Int("store_id")],
+        (number, random) =>
+        [
+            number + 1, // transaction_id
+            random.NextInt64(1, 25), // card_id
+            $"User_{random.Between(1, 9)}", // user_id
+            number, // purchase_id
+            random.Between(1, 7), // store_id
+        ]);
+
+    private static SampleKind DefineStores() => SampleKind.Of(
+        "datagen.example.stores",
+        keyField: "store_id",
+        [Int("store_id"), Text("city"), Text("state")],
+        (_, random) =>
         {
             var index = random.Next(Person.Places.Length);
-            return [index + 1, Person.Places[index].City, Person.Places[index].State];
-        }),
-        ["credit_cards"] = SampleKind.Of("datagen.example.users", "card_id",
-            [Int("card_id"), Long("card_number"), Int("cvv"), Text("expiration_date")], (_, random) =>
+            return
+            [
+                index + 1, // store_id
+                Person.Places[index].City, // city
+                Person.Places[index].State, // state
+            ];
+        });
+
+    private static SampleKind DefineCreditCards() => SampleKind.Of(
+        "datagen.example.users",
+        keyField: "card_id",
+        [Int("card_id"), Long("card_number"), Int("cvv"), Text("expiration_date")],
+        (_, random) =>
         {
             var id = random.Between(1, 24);
             var card = new Random(id);
-            return [id, 4_000_000_000_000_000 + card.NextInt64(100_000_000_000), card.Between(100, 999),
-                $"{card.Between(1, 12):00}/{card.Between(27, 31)}"];
-        }),
-        ["inventory"] = SampleKind.Of("ksql.inventory", "id", [Long("id"), Long("quantity"), Long("productid")],
-            (number, random) => [number, random.NextInt64(1, 500), random.NextInt64(0, 100)]),
-        ["product"] = SampleKind.Of("ksql.product", "id", [Long("id"), Text("name"), Text("description"), Double("price")], (number, random) =>
+            return
+            [
+                id, // card_id
+                4_000_000_000_000_000 + card.NextInt64(100_000_000_000), // card_number
+                card.Between(100, 999), // cvv
+                $"{card.Between(1, 12):00}/{card.Between(27, 31)}", // expiration_date
+            ];
+        });
+
+    private static SampleKind DefineInventory() => SampleKind.Of(
+        "ksql.inventory",
+        keyField: "id",
+        [Long("id"), Long("quantity"), Long("productid")],
+        (number, random) =>
+        [
+            number, // id
+            random.NextInt64(1, 500), // quantity
+            random.NextInt64(0, 100), // productid
+        ]);
+
+    private static SampleKind DefineProduct() => SampleKind.Of(
+        "ksql.product",
+        keyField: "id",
+        [Long("id"), Text("name"), Text("description"), Double("price")],
+        (number, random) =>
         {
             var thing = random.Pick(Goods);
-            return [number, $"{random.Pick(Brands)} {thing}", $"A {random.Pick("light", "sturdy", "handmade", "compact", "classic")} {thing}",
-                Math.Round(5 + (random.NextDouble() * 195), 2)];
-        }),
-        ["shoes"] = SampleKind.Of("shoes.shoe_product", "id", [Text("id"), Text("brand"), Text("name"), Int("sale_price"), Double("rating")],
-            (_, random) =>
+            return
+            [
+                number, // id
+                $"{random.Pick(Brands)} {thing}", // name
+                $"A {random.Pick("light", "sturdy", "handmade", "compact", "classic")} {thing}", // description
+                Math.Round(5 + (random.NextDouble() * 195), 2), // price
+            ];
+        });
+
+    private static SampleKind DefineShoes() => SampleKind.Of(
+        "shoes.shoe_product",
+        keyField: "id",
+        [Text("id"), Text("brand"), Text("name"), Int("sale_price"), Double("rating")],
+        (_, random) =>
         {
             var index = random.Next(ShoeCount);
             var shoe = new Random(index);
-            return [ShoeId(index), shoe.Pick(Brands), $"{shoe.Pick(Models)} {shoe.Between(100, 999)}", shoe.Between(3995, 19_995),
-                Math.Round(3 + (shoe.NextDouble() * 2), 1)];
-        }),
-        ["shoe_customers"] = SampleKind.Of(
-            "shoes.shoe_customers",
-            "id",
-            [Text("id"), Text("first_name"), Text("last_name"), Text("email"), Text("phone"), Text("street_address"), Text("state"), Text("zip_code"),
-                Text("country"), Text("country_code")],
-            (_, random) =>
-            {
-                var person = Person.Of(random.Next(ShoeCustomerCount));
-                var traits = person.Traits();
-                var place = traits.Pick(Person.Places);
-                return [CustomerId(person.Number), person.FirstName, person.LastName, person.Email, $"555-01{traits.Next(100):00}",
-                    $"{traits.Between(1, 999)} {traits.Pick("Oak", "Mill", "Lake", "Station")} Street", place.State, place.Zip, "United States",
-                    "US"];
-            }),
-        ["shoe_orders"] = SampleKind.Of("shoes.shoe_orders", "order_id", [Int("order_id"), Text("product_id"), Text("customer_id"), Time("ts")],
-            (number, random) =>
-            [(int)number + 1000, ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), Step(number, 60_000)]),
-        ["shoe_clickstream"] = SampleKind.Of("shoes.shoe_clickstream", "product_id",
-            [Text("product_id"), Text("user_id"), Int("view_time"), Text("page_url"), Text("ip"), Time("ts")], (number, random) =>
-            [ShoeId(random.Next(ShoeCount)), CustomerId(random.Next(ShoeCustomerCount)), random.Between(2, 180),
-                $"https://www.example.com/product/{random.Letters("abcdefghijklmnopqrstuvwxyz", 5)}", random.Address(), Step(number, 6000)]),
-        ["pizza_orders"] = SampleKind.Of(
-            "pizza_orders.pizza_orders",
-            "store_id",
-            [Int("store_id"), Int("store_order_id"), Int("coupon_code"), Date("date"), Text("status"), new("order_lines", Schema.OfArray(OrderLine))],
-            (number, random) =>
-                [random.Between(1, 10), (int)number + 1000, random.Between(100, 140), random.Day(), "accepted",
-                    Enumerable.Range(0, random.Between(1, 5)).Select(_ => (object?)LineOf(random)).ToList()]),
-        ["pizza_orders_completed"] = SampleKind.Of(
-            "pizza_orders.pizza_orders_completed",
-            "store_id",
-            [Int("store_id"), Int("store_order_id"), Date("date"), Text("status"), Int("rack_time_secs"), Int("order_delivery_time_secs")],
-            (number, random) =>
-                [random.Between(1, 10), ((int)number * 2) + 1000, random.Day(), "completed", random.Between(45, 300), random.Between(600, 2700)]),
-        ["pizza_orders_cancelled"] = SampleKind.Of("pizza_orders.pizza_orders_cancelled", "store_id",
-            [Int("store_id"), Int("store_order_id"), Date("date"), Text("status")], (number, random) =>
-            [random.Between(1, 10), ((int)number * 2) + 1001, random.Day(), "cancelled"]),
-    };
+            return
+            [
+                ShoeId(index), // id
+                shoe.Pick(Brands), // brand
+                $"{shoe.Pick(Models)} {shoe.Between(100, 999)}", // name
+                shoe.Between(3995, 19_995), // sale_price
+                Math.Round(3 + (shoe.NextDouble() * 2), 1), // rating
+            ];
+        });
+
+    private static SampleKind DefineShoeCustomers() => SampleKind.Of(
+        "shoes.shoe_customers",
+        keyField: "id",
+        [
+            Text("id"),
+            Text("first_name"),
+            Text("last_name"),
+            Text("email"),
+            Text("phone"),
+            Text("street_address"),
+            Text("state"),
+            Text("zip_code"),
+            Text("country"),
+            Text("country_code"),
+        ],
+        (_, random) =>
+        {
+            var person = Person.Of(random.Next(ShoeCustomerCount));
+            var traits = person.Traits();
+            var place = traits.Pick(Person.Places);
+            return
+            [
+                CustomerId(person.Number), // id
+                person.FirstName, // first_name
+                person.LastName, // last_name
+                person.Email, // email
+                $"555-01{traits.Next(100):00}", // phone
+                $"{traits.Between(1, 999)} {traits.Pick("Oak", "Mill", "Lake", "Station")} Street", // street_address
+                place.State, // state
+                place.Zip, // zip_code
+                "United States", // country
+                "US", // country_code
+            ];
+        });
+
+    private static SampleKind DefineShoeOrders() => SampleKind.Of(
+        "shoes.shoe_orders",
+        keyField: "order_id",
+        [Int("order_id"), Text("product_id"), Text("customer_id"), Time("ts")],
+        (number, random) =>
+        [
+            (int)number + 1000, // order_id
+            ShoeId(random.Next(ShoeCount)), // product_id
+            CustomerId(random.Next(ShoeCustomerCount)), // customer_id
+            Step(number, 60_000), // ts
+        ]);
+
+    private static SampleKind DefineShoeClickstream() => SampleKind.Of(
+        "shoes.shoe_clickstream",
+        keyField: "product_id",
+        [Text("product_id"), Text("user_id"), Int("view_time"), Text("page_url"), Text("ip"), Time("ts")],
+        (number, random) =>
+        [
+            ShoeId(random.Next(ShoeCount)), // product_id
+            CustomerId(random.Next(ShoeCustomerCount)), // user_id
+            random.Between(2, 180), // view_time
+            $"https://www.example.com/product/{random.Letters("abcdefghijklmnopqrstuvwxyz", 5)}", // page_url
+            random.Address(), // ip
+            Step(number, 6000), // ts
+        ]);
+
+    private static SampleKind DefinePizzaOrders() => SampleKind.Of(
+        "pizza_orders.pizza_orders",
+        keyField: "store_id",
+        [
+            Int("store_id"),
+            Int("store_order_id"),
+            Int("coupon_code"),
+            Date("date"),
+            Text("status"),
+            new("order_lines", Schema.OfArray(OrderLine)),
+        ],
+        (number, random) =>
+        [
+            random.Between(1, 10), // store_id
+            (int)number + 1000, // store_order_id
+            random.Between(100, 140), // coupon_code
+            random.Day(), // date
+            "accepted", // status
+            Enumerable.Range(0, random.Between(1, 5)).Select(_ => (object?)LineOf(random)).ToList(), // order_lines
+        ]);
+
+    private static SampleKind DefinePizzaOrdersCompleted() => SampleKind.Of(
+        "pizza_orders.pizza_orders_completed",
+        keyField: "store_id",
+        [
+            Int("store_id"),
+            Int("store_order_id"),
+            Date("date"),
+            Text("status"),
+            Int("rack_time_secs"),
+            Int("order_delivery_time_secs"),
+        ],
+        (number, random) =>
+        [
+            random.Between(1, 10), // store_id
+            ((int)number * 2) + 1000, // store_order_id
+            random.Day(), // date
+            "completed", // status
+            random.Between(45, 300), // rack_time_secs
+            random.Between(600, 2700), // order_delivery_time_secs
+        ]);
+
+    private static SampleKind DefinePizzaOrdersCancelled() => SampleKind.Of(
+        "pizza_orders.pizza_orders_cancelled",
+        keyField: "store_id",
+        [Int("store_id"), Int("store_order_id"), Date("date"), Text("status")],
+        (number, random) =>
+        [
+            random.Between(1, 10), // store_id
+            ((int)number * 2) + 1001, // store_order_id
+            random.Day(), // date
+            "cancelled", // status
+        ]);
 
     private static string ShoeId(int index) => IdOf(1, index);
 

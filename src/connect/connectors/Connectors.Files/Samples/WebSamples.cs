@@ -23,53 +23,153 @@ internal static class WebSamples
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
-        ["users"] = SampleKind.Of("ksql.users", "userid", User, (_, random) => UserOf(random)),
-        ["users_"] = SampleKind.Of("ksql.users", "userid",
-            [.. User, new("interests", Schema.OfArray(Schema.String)), new("contactinfo", Schema.OfMap(Schema.String, Schema.String))], (_, random) =>
+        ["users"] = DefineUsers(),
+        ["users_"] = DefineUsersWithContacts(),
+        ["pageviews"] = DefinePageviews(),
+        ["ratings"] = DefineRatings(),
+        ["clickstream"] = DefineClickstream(),
+        ["clickstream_codes"] = DefineClickstreamCodes(),
+        ["clickstream_users"] = DefineClickstreamUsers(),
+    };
+
+    private static SampleKind DefineUsers() => SampleKind.Of(
+        "ksql.users",
+        keyField: "userid",
+        User,
+        (_, random) => UserOf(random));
+
+    private static SampleKind DefineUsersWithContacts() => SampleKind.Of(
+        "ksql.users",
+        keyField: "userid",
+        [
+            .. User,
+            new("interests", Schema.OfArray(Schema.String)),
+            new("contactinfo", Schema.OfMap(Schema.String, Schema.String)),
+        ],
+        (_, random) =>
         {
             var place = random.Pick(Person.Places);
             return
             [
                 .. UserOf(random),
                 new List<object?> { random.Pick("Chess", "Cooking", "Gardening"), random.Pick("Cycling", "Jazz", "Sailing") },
-                new Dictionary<object, object?> { ["phone"] = $"555-01{random.Next(100):00}", ["city"] = place.City, ["state"] = place.State,
-                    ["zipcode"] = place.Zip },
+                new Dictionary<object, object?>
+                {
+                    ["phone"] = $"555-01{random.Next(100):00}",
+                    ["city"] = place.City,
+                    ["state"] = place.State,
+                    ["zipcode"] = place.Zip,
+                },
             ];
-        }),
-        ["pageviews"] = SampleKind.Of("ksql.pageviews", "viewtime", [Long("viewtime"), Text("userid"), Text("pageid")],
-            (number, random) => [(number * 10) + 1, $"User_{random.Between(1, 9)}", $"Page_{random.Between(10, 99)}"]),
-        ["ratings"] = SampleKind.Of("ksql.ratings", "rating_id",
-            [Long("rating_id"), Int("user_id"), Int("stars"), Int("route_id"), Long("rating_time"), Text("channel"), Text("message")],
-            (number, random) =>
-            [number + 1, random.Between(1, 20), random.Between(1, 5), random.Between(1, 9999), EpochMs(Step(number, 1000)),
-                random.Pick("app", "browser", "kiosk", "email", "app-test"), random.Pick(Opinions)]),
-        ["clickstream"] = SampleKind.Of(
-            "clickstream.events",
-            "ip",
-            [Text("ip"), Int("userid"), Text("remote_user"), Text("time"), Long("_time"), Text("request"), Text("status"), Text("bytes"),
-                Text("referrer"), Text("agent")],
-            (_, random) =>
-            {
-                var now = DateTimeOffset.UtcNow;
-                return
-                [
-                    random.Address(), random.Between(1, 40), "-", now.ToString("dd/MMM/yyyy:HH:mm:ss +0000", CultureInfo.InvariantCulture),
-                    now.ToUnixTimeMilliseconds(), $"GET {random.Pick(Pages)} HTTP/1.1",
-                    (random.Next(2) == 0 ? 200 : random.Pick(Codes).Code).ToString(CultureInfo.InvariantCulture),
-                    random.Between(200, 15_000).ToString(CultureInfo.InvariantCulture), "-", random.Pick(Agents),
-                ];
-            }),
-        ["clickstream_codes"] = SampleKind.Of("clickstream.codes", "code", [Int("code"), Text("definition")],
-            (_, random) => random.Pick(Codes) is var (code, meaning) ? [code, meaning] : []),
-        ["clickstream_users"] = SampleKind.Of("clickstream.users", "user_id",
-            [Int("user_id"), Text("username"), Long("registered_at"), Text("first_name"), Text("last_name"), Text("city"), Text("level")],
-            (number, random) =>
+        });
+
+    private static SampleKind DefinePageviews() => SampleKind.Of(
+        "ksql.pageviews",
+        keyField: "viewtime",
+        [Long("viewtime"), Text("userid"), Text("pageid")],
+        (number, random) =>
+        [
+            (number * 10) + 1, // viewtime
+            $"User_{random.Between(1, 9)}", // userid
+            $"Page_{random.Between(10, 99)}", // pageid
+        ]);
+
+    private static SampleKind DefineRatings() => SampleKind.Of(
+        "ksql.ratings",
+        keyField: "rating_id",
+        [
+            Long("rating_id"),
+            Int("user_id"),
+            Int("stars"),
+            Int("route_id"),
+            Long("rating_time"),
+            Text("channel"),
+            Text("message"),
+        ],
+        (number, random) =>
+        [
+            number + 1, // rating_id
+            random.Between(1, 20), // user_id
+            random.Between(1, 5), // stars
+            random.Between(1, 9999), // route_id
+            EpochMs(Step(number, 1000)), // rating_time
+            random.Pick("app", "browser", "kiosk", "email", "app-test"), // channel
+            random.Pick(Opinions), // message
+        ]);
+
+    private static SampleKind DefineClickstream() => SampleKind.Of(
+        "clickstream.events",
+        keyField: "ip",
+        [
+            Text("ip"),
+            Int("userid"),
+            Text("remote_user"),
+            Text("time"),
+            Long("_time"),
+            Text("request"),
+            Text("status"),
+            Text("bytes"),
+            Text("referrer"),
+            Text("agent"),
+        ],
+        (_, random) =>
+        {
+            var now = DateTimeOffset.UtcNow;
+            return
+            [
+                random.Address(), // ip
+                random.Between(1, 40), // userid
+                "-", // remote_user
+                now.ToString("dd/MMM/yyyy:HH:mm:ss +0000", CultureInfo.InvariantCulture), // time
+                now.ToUnixTimeMilliseconds(), // _time
+                $"GET {random.Pick(Pages)} HTTP/1.1", // request
+                (random.Next(2) == 0 ? 200 : random.Pick(Codes).Code).ToString(CultureInfo.InvariantCulture), // status
+                random.Between(200, 15_000).ToString(CultureInfo.InvariantCulture), // bytes
+                "-", // referrer
+                random.Pick(Agents), // agent
+            ];
+        });
+
+    private static SampleKind DefineClickstreamCodes() => SampleKind.Of(
+        "clickstream.codes",
+        keyField: "code",
+        [Int("code"), Text("definition")],
+        (_, random) =>
+        {
+            var (code, meaning) = random.Pick(Codes);
+            return
+            [
+                code, // code
+                meaning, // definition
+            ];
+        });
+
+    private static SampleKind DefineClickstreamUsers() => SampleKind.Of(
+        "clickstream.users",
+        keyField: "user_id",
+        [
+            Int("user_id"),
+            Text("username"),
+            Long("registered_at"),
+            Text("first_name"),
+            Text("last_name"),
+            Text("city"),
+            Text("level"),
+        ],
+        (number, random) =>
         {
             var person = Person.Of((int)number + 1);
-            return [person.Number, $"{person.FirstName}_{person.Number}".ToLowerInvariant(), random.TimeMs(),
-                person.FirstName, person.LastName, random.Pick(Person.Places).City, random.Pick("Trial", "Member", "Patron")];
-        }),
-    };
+            return
+            [
+                person.Number, // user_id
+                $"{person.FirstName}_{person.Number}".ToLowerInvariant(), // username
+                random.TimeMs(), // registered_at
+                person.FirstName, // first_name
+                person.LastName, // last_name
+                random.Pick(Person.Places).City, // city
+                random.Pick("Trial", "Member", "Patron"), // level
+            ];
+        });
 
     private static object?[] UserOf(Random random) =>
         [random.TimeMs(), $"User_{random.Between(1, 9)}", $"Region_{random.Between(1, 9)}",

@@ -36,10 +36,15 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
         if (number > file.Passed && notes is not null)
         {
             file.Passed = number;
-            var colon = cause.Message.StartsWith($"{file.Name}, ", StringComparison.Ordinal)
-                ? cause.Message.IndexOf(": ", file.Name.Length, StringComparison.Ordinal)
-                : -1;
-            notes.ReportDropped(colon < 0 ? $"{file.Name}, record {number}" : cause.Message[..colon], cause.Message[(colon + 1)..].TrimStart());
+            var colon = -1;
+            if (cause.Message.StartsWith($"{file.Name}, ", StringComparison.Ordinal))
+            {
+                colon = cause.Message.IndexOf(": ", file.Name.Length, StringComparison.Ordinal);
+            }
+
+            var position = colon < 0 ? $"{file.Name}, record {number}" : cause.Message[..colon];
+            var reason = cause.Message[(colon + 1)..].TrimStart();
+            notes.ReportDropped(position, reason);
             if (!_isLogged)
             {
                 _isLogged = true;
@@ -48,7 +53,8 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
         }
 
         // Report the first bad record at once, because the task may stop before the end of the file.
-        if (++_count == 1)
+        _count++;
+        if (_count == 1)
         {
             _first = cause.Message;
             Report();
@@ -61,8 +67,10 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     /// <param name="last">One more notice; null for none.</param>
     public void Report(string? last = null)
     {
-        var bad = _count == 0 ? null : $"{_count} bad {(_count == 1 ? "record is" : "records are")} left out. The first: {_first}";
-        if (string.Join(' ', others.Prepend(bad).Append(last).OfType<string>()) is { Length: > 0 } sentences)
+        var subject = _count == 1 ? "record is" : "records are";
+        var summary = _count == 0 ? null : $"{_count} bad {subject} left out. The first: {_first}";
+        var sentences = string.Join(' ', others.Prepend(summary).Append(last).OfType<string>());
+        if (sentences.Length > 0)
         {
             notes?.Report(file.Name, sentences);
         }
