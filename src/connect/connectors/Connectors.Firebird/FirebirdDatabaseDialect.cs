@@ -77,7 +77,9 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
         }
 
         var builder = (FbConnectionStringBuilder)connection;
-        (builder.DataSource, var port, builder.Database) = url.ToServer();
+        var (host, port, database) = url.ToServer();
+        builder.DataSource = host;
+        builder.Database = database;
         builder.Port = port ?? builder.Port;
         builder.Charset = "UTF8";
     }
@@ -104,7 +106,9 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
         var builder = (FbConnectionStringBuilder)connection;
-        (builder.UserID, builder.Password, builder.Pooling) = (user ?? builder.UserID, password ?? builder.Password, false);
+        builder.UserID = user ?? builder.UserID;
+        builder.Password = password ?? builder.Password;
+        builder.Pooling = false;
     }
 
     public override ColumnType? Classify(TypeName type) => type.Name switch
@@ -118,7 +122,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     public override string? ColumnFor(ColumnType type, bool isKey) => type.Kind switch
     {
         ColumnKind.Float32 => "FLOAT",
-        ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{(type.Scale > Digits ? FreeScale : type.Scale)})"),
+        ColumnKind.Decimal => FormatDecimalType(type),
         ColumnKind.String => isKey ? "VARCHAR(250) CHARACTER SET UTF8" : "BLOB SUB_TYPE TEXT CHARACTER SET UTF8",
         ColumnKind.Bytes => isKey ? "VARCHAR(250) CHARACTER SET OCTETS" : "BLOB",
         ColumnKind.Time => "TIME",
@@ -157,10 +161,24 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
 
     public override bool IsPassing(DbException error) => Numbers(error).Any(TransientErrors.Contains);
 
+    /// <remarks>SQLSTATE class 22 is a data exception, and class 23 a constraint violation.</remarks>
     public override bool IsDataError(DbException error) => error is FbException { SQLSTATE: ['2', '2' or '3', ..] };
 
     public override bool IsMissingTable(DbException error) => Numbers(error).Contains(UnknownTable);
 
-    private static IEnumerable<int> Numbers(DbException error) =>
-        error is FbException rejection ? rejection.Errors.Select(detail => detail.Number).Append(rejection.ErrorCode) : [];
+    private static string FormatDecimalType(ColumnType type)
+    {
+        var scale = type.Scale > Digits ? FreeScale : type.Scale;
+        return string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{scale})");
+    }
+
+    private static IEnumerable<int> Numbers(DbException error)
+    {
+        if (error is not FbException firebirdError)
+        {
+            return [];
+        }
+
+        return firebirdError.Errors.Select(detail => detail.Number).Append(firebirdError.ErrorCode);
+    }
 }

@@ -42,21 +42,31 @@ internal static class Charsets
     public static Encoding Of(OpenedFile file, Encoding? given, FileNotes notes, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
         var encoding = Of(file, given, SpoolConfig.Charset, out notices, cancellation);
-        notes.Report(file.Name, notices is [var notice] ? notice : null);
+        notes.Report(file.Name, notices.SingleOrDefault());
         return encoding;
     }
 
     /// <summary>The text in UTF-8, without a byte order mark.</summary>
-    public static Stream OpenText(OpenedFile file, Encoding encoding) => encoding is UTF8Encoding && !ReferenceEquals(encoding, DamagedUtf8)
-        ? OpenBytes(file, encoding)
-        : WithoutMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
+    public static Stream OpenText(OpenedFile file, Encoding encoding)
+    {
+        if (encoding is UTF8Encoding && !ReferenceEquals(encoding, DamagedUtf8))
+        {
+            return OpenBytes(file, encoding);
+        }
+
+        return WithoutMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
+    }
 
     /// <summary>
     /// Opens the bytes without a UTF-8 byte order mark, whatever the character set is: programs may append rows in a code page to a file that begins
     /// with this mark.
     /// </summary>
-    private static Stream OpenBytes(OpenedFile file, Encoding encoding) =>
-        WithoutMark(encoding is UnicodeEncoding or UTF32Encoding || file.Rules == ReadingRules.First ? file.OpenContent : file.OpenWithoutEndMark);
+    private static Stream OpenBytes(OpenedFile file, Encoding encoding)
+    {
+        var keepsEndMark = encoding is UnicodeEncoding or UTF32Encoding || file.Rules == ReadingRules.First;
+        Func<Stream> open = keepsEndMark ? file.OpenContent : file.OpenWithoutEndMark;
+        return WithoutMark(open);
+    }
 
     private static Stream WithoutMark(Func<Stream> open)
     {
@@ -77,33 +87,58 @@ internal static class Charsets
         try
         {
             var guess = EncodingGuess.Of(file.OpenContent, Detect, cancellation);
-            return (guess.Encoding, guess.Notice is null ? null : $"{guess.Notice}, with words such as '{guess.Example}': {setting} decides.");
+            if (guess.Notice is null)
+            {
+                return (guess.Encoding, null);
+            }
+
+            return (guess.Encoding, $"{guess.Notice}, with words such as '{guess.Example}': {setting} decides.");
         }
         catch (EncodingException e)
         {
             // With a detector, the guess fails only for UTF-8 with invalid bytes. No character set reads all of such a file correctly.
-            return InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid && (invalid.IsCutOff || file.MayBeDamaged)
-                ? Damaged(invalid)
-                : throw new DataException($"{file.Name}: {e.Message} Save the whole file as UTF-8.", e);
+            if (InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid && (invalid.IsCutOff || file.MayBeDamaged))
+            {
+                return (DamagedUtf8, DescribeDamage(invalid));
+            }
+
+            throw new DataException($"{file.Name}: {e.Message} Save the whole file as UTF-8.", e);
         }
     }
 
-    private static (Encoding, string?) Check(OpenedFile file, Encoding given, string setting, CancellationToken cancellation) =>
-        given is UTF8Encoding && InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid ? Damaged(invalid)
-        : given.IsSingleByte && EncodingGuess.FindGarbled(() => OpenBytes(file, given), given, cancellation) is { } word
-            ? (given, $"It has words in UTF-8, which {given.WebName} reads as '{word}': {setting} decides.")
-        : (given, null);
+    private static (Encoding, string?) Check(OpenedFile file, Encoding given, string setting, CancellationToken cancellation)
+    {
+        if (given is UTF8Encoding && InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid)
+        {
+            return (DamagedUtf8, DescribeDamage(invalid));
+        }
 
-    private static (Encoding, string?) Damaged(InvalidUtf8 invalid) => (DamagedUtf8, invalid.IsCutOff
-        ? $"It ends within a character of UTF-8 (line {invalid.Line}), which is read as U+FFFD."
-        : $"It has bytes that are not UTF-8, first in line {invalid.Line}. They are read as U+FFFD: save the whole file as UTF-8.");
+        if (given.IsSingleByte && EncodingGuess.FindGarbled(() => OpenBytes(file, given), given, cancellation) is { } word)
+        {
+            return (given, $"It has words in UTF-8, which {given.WebName} reads as '{word}': {setting} decides.");
+        }
+
+        return (given, null);
+    }
+
+    private static string DescribeDamage(InvalidUtf8 invalid)
+    {
+        if (invalid.IsCutOff)
+        {
+            return $"It ends within a character of UTF-8 (line {invalid.Line}), which is read as U+FFFD.";
+        }
+
+        return $"It has bytes that are not UTF-8, first in line {invalid.Line}. They are read as U+FFFD: save the whole file as UTF-8.";
+    }
 
     private static void RejectDocuments(OpenedFile file)
     {
         using var content = file.OpenContent();
         Span<byte> start = stackalloc byte[4];
-        switch (start[..content.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)])
+        var count = content.ReadAtLeast(start, start.Length, throwOnEndOfStream: false);
+        switch (start[..count])
         {
+            // The signatures of ZIP (.xlsx) and of OLE compound files (.xls).
             case [(byte)'P', (byte)'K', 3, 4] or [0xD0, 0xCF, 0x11, 0xE0]:
                 throw new DataException($"{file.Name} is a workbook or an archive, and no text. Save it as CSV.");
             case [(byte)'%', (byte)'P', (byte)'D', (byte)'F']:
@@ -111,10 +146,20 @@ internal static class Charsets
         }
     }
 
-    private static Encoding? Detect(byte[] sample) => CharsetDetector.DetectFromBytes(sample).Detected?.EncodingName switch
+    private static Encoding? Detect(byte[] sample)
     {
-        null or "iso-8859-1" => null,
-        var name when sample.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0x9F) => Encodings.Find(OfWindows.GetValueOrDefault(name, name)),
-        var name => Encodings.Find(name),
-    };
+        var name = CharsetDetector.DetectFromBytes(sample).Detected?.EncodingName;
+        if (name is null or "iso-8859-1")
+        {
+            return null;
+        }
+
+        // The ISO sets have only control characters in this range.
+        if (sample.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0x9F))
+        {
+            name = OfWindows.GetValueOrDefault(name, name);
+        }
+
+        return Encodings.Find(name);
+    }
 }

@@ -22,18 +22,18 @@ internal sealed record DateNotation(string Format, bool HasTime, DateOrder? Orde
         {
             var (letter, count, literal, _) = parts[i];
             // As in Java, a numeric field accepts any number of digits, unless another field follows it without a separator.
-            var isCounted = count > 1 && i + 1 < parts.Length && parts[i + 1].IsField;
+            var hasFixedWidth = count > 1 && i + 1 < parts.Length && parts[i + 1].IsField;
+            var width = hasFixedWidth ? 2 : 1;
             format.Append(letter switch
             {
-                'y' or 'u' => count == 2 ? "yy" : "yyyy",
-                'M' or 'L' => count > 2 ? new string('M', Math.Min(count, 4)) : isCounted ? "MM" : "M",
-                'd' => isCounted ? "dd" : "d",
-                'H' => isCounted ? "HH" : "H",
-                'h' => isCounted ? "hh" : "h",
-                'm' => isCounted ? "mm" : "m",
-                's' => isCounted ? "ss" : "s",
+                'y' or 'u' when count == 2 => "yy",
+                'y' or 'u' => "yyyy",
+                'M' or 'L' when count > 2 => new string('M', Math.Min(count, 4)),
+                'M' or 'L' => new string('M', width),
+                'd' or 'H' or 'h' or 'm' or 's' => new string(letter, width),
                 'S' => "FFFFFFF",
-                'E' => count < 4 ? "ddd" : "dddd",
+                'E' when count < 4 => "ddd",
+                'E' => "dddd",
                 'a' => "tt",
                 'X' or 'Z' => "K",
                 'z' => "'UTC'",

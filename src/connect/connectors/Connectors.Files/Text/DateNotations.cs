@@ -8,6 +8,7 @@ namespace Milena.Connectors.Files;
 internal sealed class DateNotations
 {
     private const int MaxLetters = 40;
+    private const int MinLength = 6;
 
     private static readonly DateNotation[] Usual =
     [
@@ -73,7 +74,10 @@ internal sealed class DateNotations
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var index = BitOperations.TrailingZeroCount(rest);
-            matching |= _all[index].TryParse(letters[..count], out _) ? 1UL << index : 0;
+            if (_all[index].TryParse(letters[..count], out _))
+            {
+                matching |= 1UL << index;
+            }
         }
 
         return matching;
@@ -88,10 +92,16 @@ internal sealed class DateNotations
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var index = BitOperations.TrailingZeroCount(rest);
-            var spelling = _all[index];
-            if (index < GivenCount || spelling.Order is null || (order is null ? IsUnambiguous(candidates) : spelling.Order == order))
+            var format = _all[index];
+            if (index < GivenCount || format.Order is null)
             {
-                return spelling;
+                return format;
+            }
+
+            var fitsOrder = order is null ? IsUnambiguous(candidates) : format.Order == order;
+            if (fitsOrder)
+            {
+                return format;
             }
         }
 
@@ -117,9 +127,15 @@ internal sealed class DateNotations
     public bool IsGiven(DateNotation spelling) => Array.IndexOf(_all, spelling) < GivenCount;
 
     /// <summary>Explains why a text was not read as a date. The result follows the quoted text in a message.</summary>
-    public string ExplainFailure(ReadOnlySpan<byte> text) => IsUnambiguous(Match(All, text))
-        ? $"which is no date in a known format. {SchemaConfig.DateFormats} adds formats, such as dd/MM/yyyy."
-        : $"in which day and month are unclear. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy or MM/dd/yyyy.";
+    public string ExplainFailure(ReadOnlySpan<byte> text)
+    {
+        if (IsUnambiguous(Match(All, text)))
+        {
+            return $"which is no date in a known format. {SchemaConfig.DateFormats} adds formats, such as dd/MM/yyyy.";
+        }
+
+        return $"in which day and month are unclear. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy or MM/dd/yyyy.";
+    }
 
     /// <summary>Reads a time as UTC.</summary>
     /// <param name="spelling">Null for any format that fits the text unambiguously.</param>
@@ -138,16 +154,22 @@ internal sealed class DateNotations
             return false;
         }
 
-        // A time in the hour that daylight saving time skips gets the offset from before the change.
         var isUtc = time.Kind == DateTimeKind.Utc || !spelling.HasTime || time.Year is 1 or 9999;
-        utc = DateTime.SpecifyKind(isUtc ? time : time - _zone.GetUtcOffset(time), DateTimeKind.Utc);
+        if (!isUtc)
+        {
+            // A time in the hour that daylight saving time skips gets the offset from before the change.
+            time -= _zone.GetUtcOffset(time);
+        }
+
+        utc = DateTime.SpecifyKind(time, DateTimeKind.Utc);
         return true;
     }
 
     private static bool TryDecode(ReadOnlySpan<byte> text, Span<char> letters, out int count)
     {
         count = 0;
-        return text.Length is >= 6 and <= MaxLetters && text.ContainsAnyInRange((byte)'0', (byte)'9')
+        return text.Length is >= MinLength and <= MaxLetters
+            && text.ContainsAnyInRange((byte)'0', (byte)'9')
             && Encoding.UTF8.TryGetChars(text, letters, out count);
     }
 

@@ -23,6 +23,8 @@ internal enum NumberShapes
 internal static class NumberNotation
 {
     private const int MaxLetters = 48;
+    private const int DigitsPerGroup = 3;
+    private const int MaxRoundTripDigits = 17;
 
     /// <summary>A double keeps any number with up to this many significant digits.</summary>
     private const int MaxExactDigits = 15;
@@ -43,17 +45,22 @@ internal static class NumberNotation
 
         if (!digits.ContainsAnyExceptInRange((byte)'0', (byte)'9'))
         {
-            return (digits[0] != '0' || digits.Length == 1) && TryParseWhole(text, out var whole)
-                ? NumberShapes.Whole | (whole is >= -MaxExactInteger and <= MaxExactInteger ? NumberShapes.Point | NumberShapes.Comma : 0)
-                : NumberShapes.None;
+            var hasLeadingZero = digits[0] == '0' && digits.Length > 1;
+            if (hasLeadingZero || !TryParseWhole(text, out var whole))
+            {
+                return NumberShapes.None;
+            }
+
+            var fitsDouble = whole is >= -MaxExactInteger and <= MaxExactInteger;
+            return NumberShapes.Whole | CombineShapes(fitsPoint: fitsDouble, fitsComma: fitsDouble);
         }
 
-        return (IsNumber(text, '.') ? NumberShapes.Point : 0) | (IsNumber(text, ',') ? NumberShapes.Comma : 0);
+        return CombineShapes(fitsPoint: IsNumber(text, '.'), fitsComma: IsNumber(text, ','));
     }
 
     /// <summary>The formats in which a number has decimals or an exponent.</summary>
     public static NumberShapes FractionsOf(ReadOnlySpan<byte> number) =>
-        (number.ContainsAny(".eE"u8) ? NumberShapes.Point : 0) | (number.ContainsAny(",eE"u8) ? NumberShapes.Comma : 0);
+        CombineShapes(fitsPoint: number.ContainsAny(".eE"u8), fitsComma: number.ContainsAny(",eE"u8));
 
     /// <summary>Whether spaces stand between the groups of a number's digits.</summary>
     public static bool HasSpaces(ReadOnlySpan<byte> number) =>
@@ -76,10 +83,15 @@ internal static class NumberNotation
     /// <param name="point">The decimal sign: a point or a comma.</param>
     public static bool TryParse(ReadOnlySpan<byte> text, char point, out double number)
     {
-        Span<byte> plain = stackalloc byte[MaxLetters];
+        Span<byte> normalized = stackalloc byte[MaxLetters];
         number = 0;
-        return text.Length <= MaxLetters && TryNormalize(text, point, plain, out var length, out _)
-            && double.TryParse(plain[..length], NumberStyles.Float, CultureInfo.InvariantCulture, out number) && double.IsFinite(number);
+        if (text.Length > MaxLetters || !TryNormalize(text, point, normalized, out var length, out _))
+        {
+            return false;
+        }
+
+        return double.TryParse(normalized[..length], NumberStyles.Float, CultureInfo.InvariantCulture, out number)
+            && double.IsFinite(number);
     }
 
     /// <summary>Rewrites a number with a decimal point and without thousands separators.</summary>
@@ -90,74 +102,114 @@ internal static class NumberNotation
         significant = 0;
         var hasPoint = false;
         var hasExponent = false;
-        byte mark = 0;
-        var sinceMark = 0;
+        byte groupSeparator = 0;
+        var groupLength = 0;
         for (var i = 0; i < text.Length; i++)
         {
-            var letter = text[i];
-            if (letter is >= (byte)'0' and <= (byte)'9')
+            var character = text[i];
+            var isInIntegerPart = !hasPoint && !hasExponent;
+            if (char.IsAsciiDigit((char)character))
             {
-                significant += hasExponent || (significant == 0 && letter == '0') ? 0 : 1;
-                sinceMark++;
-                plain[length++] = letter;
+                var isLeadingZero = significant == 0 && character == '0';
+                if (!hasExponent && !isLeadingZero)
+                {
+                    significant++;
+                }
+
+                groupLength++;
+                plain[length++] = character;
             }
-            else if (letter == point && !hasPoint && !hasExponent)
+            else if (character == point && isInIntegerPart)
             {
-                if (mark != 0 && sinceMark != 3)
+                if (!IsGroupComplete(groupSeparator, groupLength))
                 {
                     return false;
                 }
 
                 hasPoint = true;
-                mark = 0;
-                sinceMark = 0;
+                groupSeparator = 0;
+                groupLength = 0;
                 plain[length++] = (byte)'.';
             }
-            else if (letter is (byte)'e' or (byte)'E' && !hasExponent && mark == 0 && length > 0
-                && plain[length - 1] is >= (byte)'0' and <= (byte)'9')
+            else if (character is (byte)'e' or (byte)'E')
             {
+                var followsDigit = length > 0 && char.IsAsciiDigit((char)plain[length - 1]);
+                if (hasExponent || groupSeparator != 0 || !followsDigit)
+                {
+                    return false;
+                }
+
                 hasExponent = true;
-                sinceMark = 0;
-                plain[length++] = letter;
+                groupLength = 0;
+                plain[length++] = character;
             }
-            else if (letter is (byte)'-' or (byte)'+'
-                && (hasExponent ? sinceMark == 0 && plain[length - 1] is (byte)'e' or (byte)'E' : i == 0 && letter == '-'))
+            else if (character is (byte)'-' or (byte)'+')
             {
-                plain[length++] = letter;
-            }
-            else if (!hasPoint && !hasExponent && SkipMark(text, point, ref i) is var found and not 0
-                && (mark == 0 ? sinceMark is >= 1 and <= 3 : found == mark && sinceMark == 3))
-            {
-                mark = found;
-                sinceMark = 0;
+                var isLeadingMinus = i == 0 && character == '-';
+                var isExponentSign = hasExponent && plain[length - 1] is (byte)'e' or (byte)'E';
+                if (!isLeadingMinus && !isExponentSign)
+                {
+                    return false;
+                }
+
+                plain[length++] = character;
             }
             else
             {
-                return false;
+                var separator = SkipMark(text, point, ref i);
+                if (!isInIntegerPart || separator == 0 || !CanEndGroup(separator, groupSeparator, groupLength))
+                {
+                    return false;
+                }
+
+                groupSeparator = separator;
+                groupLength = 0;
             }
         }
 
-        return length > 0 && sinceMark > 0 && (mark == 0 || sinceMark == 3);
+        return length > 0 && groupLength > 0 && IsGroupComplete(groupSeparator, groupLength);
+    }
+
+    private static bool IsGroupComplete(byte groupSeparator, int groupLength) =>
+        groupSeparator == 0 || groupLength == DigitsPerGroup;
+
+    /// <param name="previousSeparator">0 for the first group, which may be shorter than the others.</param>
+    private static bool CanEndGroup(byte separator, byte previousSeparator, int groupLength)
+    {
+        if (previousSeparator == 0)
+        {
+            return groupLength is >= 1 and <= DigitsPerGroup;
+        }
+
+        return separator == previousSeparator && groupLength == DigitsPerGroup;
+    }
+
+    private static NumberShapes CombineShapes(bool fitsPoint, bool fitsComma)
+    {
+        var point = fitsPoint ? NumberShapes.Point : NumberShapes.None;
+        var comma = fitsComma ? NumberShapes.Comma : NumberShapes.None;
+        return point | comma;
     }
 
     private static bool IsNumber(ReadOnlySpan<byte> text, char point)
     {
-        Span<byte> plain = stackalloc byte[MaxLetters + 1];
-        if (!TryNormalize(text, point, plain, out var length, out var significant))
+        Span<byte> normalized = stackalloc byte[MaxLetters + 1];
+        if (!TryNormalize(text, point, normalized, out var length, out var significant))
         {
             return false;
         }
 
-        ReadOnlySpan<byte> number = plain[..length];
+        ReadOnlySpan<byte> number = normalized[..length];
         var digits = number[0] == '-' ? number[1..] : number;
-        if (digits is [(byte)'0', >= (byte)'0' and <= (byte)'9', ..]
+        var hasLeadingZero = digits is [(byte)'0', >= (byte)'0' and <= (byte)'9', ..];
+        if (hasLeadingZero
             || !double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) || !double.IsFinite(value))
         {
             return false;
         }
 
         // Up to 17 digits are accepted if a double prints the same digits: programs write doubles that way.
-        return significant <= MaxExactDigits || (significant <= 17 && IsWrittenAs(value, number));
+        return significant <= MaxExactDigits || (significant <= MaxRoundTripDigits && IsWrittenAs(value, number));
     }
 
     private static bool IsWrittenAs(double value, ReadOnlySpan<byte> text)
@@ -176,16 +228,28 @@ internal static class NumberNotation
 
     /// <summary>Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.</summary>
     /// <returns>The last byte of the separator; 0 if there is none.</returns>
-    private static byte SkipMark(ReadOnlySpan<byte> text, char point, ref int at)
+    private static byte SkipMark(ReadOnlySpan<byte> text, char point, ref int index)
     {
-        var rest = text[at..];
-        if (rest[0] is (byte)' ' or (byte)'\'' || rest[0] == (point == '.' ? ',' : '.'))
+        var rest = text[index..];
+        var otherSign = point == '.' ? ',' : '.';
+        if (rest[0] is (byte)' ' or (byte)'\'' || rest[0] == otherSign)
         {
             return rest[0];
         }
 
-        var length = rest.StartsWith("\u00A0"u8) ? 2 : rest.StartsWith("\u202F"u8) || rest.StartsWith("\u2019"u8) ? 3 : 0;
-        at += Math.Max(length - 1, 0);
-        return length == 0 ? (byte)0 : rest[length - 1];
+        // The caller's loop steps over the last byte.
+        if (rest.StartsWith("\u00A0"u8))
+        {
+            index += 1;
+            return text[index];
+        }
+
+        if (rest.StartsWith("\u202F"u8) || rest.StartsWith("\u2019"u8))
+        {
+            index += 2;
+            return text[index];
+        }
+
+        return 0;
     }
 }

@@ -100,6 +100,9 @@ internal static class SchemaConfig
         }
     }
 
-    private static string? FindZoneProblem(object value) =>
-        TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone on this machine";
+    private static string? FindZoneProblem(object value)
+    {
+        var exists = TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _);
+        return exists ? null : "There is no such time zone on this machine";
+    }
 }

@@ -31,19 +31,36 @@ internal sealed record SchemaSettings(
         }
 
         var isGenerated = config.Find(SchemaConfig.Generate) is not null && config.GetBoolean(SchemaConfig.Generate);
+        var valueSchema = isGenerated ? null : ReadSchema(SchemaConfig.Value);
+        var keySchema = isGenerated ? null : ReadSchema(SchemaConfig.Key);
+        var timestampField = timestamps == TimestampMode.FIELD ? field : null;
         return new SchemaSettings(
-            isGenerated ? null : Read(SchemaConfig.Value),
-            isGenerated ? null : Read(SchemaConfig.Key),
+            valueSchema,
+            keySchema,
             config.GetList(SchemaConfig.KeyFields),
             config.GetString(SchemaConfig.KeyName),
             config.GetString(SchemaConfig.ValueName),
-            // With schema.generation.enabled the Java connector makes only strings, and existing consumers expect them.
-            config.Find(SchemaConfig.Types) is { } types ? Enum.Parse<FieldTypes>(types, ignoreCase: true) : isGenerated ? FieldTypes.None
-                : KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain,
-            timestamps == TimestampMode.FIELD ? field : null,
+            ChooseFieldTypes(config, isGenerated),
+            timestampField,
             new DateNotations(config.GetList(SchemaConfig.DateFormats), config.GetString(SchemaConfig.Zone)));
 
-        Schema? Read(string name) => config.Find(name) is { Length: > 0 } text ? WrittenSchema.Read(text) : null;
+        Schema? ReadSchema(string name) => config.Find(name) is { Length: > 0 } text ? WrittenSchema.Read(text) : null;
+    }
+
+    private static FieldTypes ChooseFieldTypes(ConfigValues config, bool isGenerated)
+    {
+        if (config.Find(SchemaConfig.Types) is { } types)
+        {
+            return Enum.Parse<FieldTypes>(types, ignoreCase: true);
+        }
+
+        // With schema.generation.enabled the Java connector makes only strings, and existing consumers expect them.
+        if (isGenerated)
+        {
+            return FieldTypes.None;
+        }
+
+        return KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain;
     }
 
     /// <summary>Whether the converter writes schemas. Without its schema, a date would arrive as a bare number.</summary>
@@ -51,9 +68,13 @@ internal sealed record SchemaSettings(
     {
         var converter = settings.GetValueOrDefault("value.converter");
         var hasSchemas = settings.GetValueOrDefault("value.converter.schemas.enable");
-        return converter is null
-            ? hasSchemas is not null && !IsFalse(hasSchemas)
-            : !converter.EndsWith("JsonConverter", StringComparison.Ordinal) || !IsFalse(hasSchemas);
+        if (converter is null)
+        {
+            return hasSchemas is not null && !IsFalse(hasSchemas);
+        }
+
+        var isSchemalessJson = converter.EndsWith("JsonConverter", StringComparison.Ordinal) && IsFalse(hasSchemas);
+        return !isSchemalessJson;
 
         static bool IsFalse(string? value) => "false".Equals(value?.Trim(), StringComparison.OrdinalIgnoreCase);
     }
@@ -61,15 +82,20 @@ internal sealed record SchemaSettings(
     /// <exception cref="DataException">A field of the key is not among those of the value.</exception>
     public Schema? KeyOf(Schema value)
     {
-        var key = Key ?? (KeyFields.Count == 0 ? null : Schema.OfStruct(KeyName, [.. KeyFields.Select(name => new Field(name, Find(name).Schema))]));
+        var key = Key;
+        if (key is null && KeyFields.Count > 0)
+        {
+            key = Schema.OfStruct(KeyName, [.. KeyFields.Select(name => new Field(name, RequireField(name).Schema))]);
+        }
+
         foreach (var field in key?.Fields ?? [])
         {
-            Find(field.Name);
+            RequireField(field.Name);
         }
 
         return key is { Fields.Count: > 0 } ? key : null;
 
-        Field Find(string name) =>
+        Field RequireField(string name) =>
             value.FieldOf(name)
                 ?? throw new DataException(
                 $"The key's field '{name}' is not among the fields {string.Join(", ", value.Fields.Select(field => field.Name))}.");

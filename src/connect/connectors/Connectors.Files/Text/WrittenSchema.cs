@@ -42,49 +42,66 @@ internal static class WrittenSchema
 
     private static Schema Read(JsonElement json, string place)
     {
-        if (json.ValueKind != JsonValueKind.Object || json.TryGetProperty("type", out var type) is false || type.ValueKind != JsonValueKind.String)
+        if (json.ValueKind != JsonValueKind.Object
+            || !json.TryGetProperty("type", out var type)
+            || type.ValueKind != JsonValueKind.String)
         {
             throw new DataException($"There is no type in {place}. {Example}");
         }
 
-        if (!Enum.TryParse<SchemaType>(type.GetString(), ignoreCase: true, out var known))
+        if (!Enum.TryParse<SchemaType>(type.GetString(), ignoreCase: true, out var schemaType))
         {
             throw new DataException(
                 $"'{type.GetString()}' is no type ({place}). Types are {string.Join(", ", Enum.GetNames<SchemaType>()).ToUpperInvariant()}.");
         }
 
         var name = TextOf(json, "name");
-        if (name is not null && LogicalTypesByName.TryGetValue(name, out var physical) && physical != known)
+        if (name is not null && LogicalTypesByName.TryGetValue(name, out var physical) && physical != schemaType)
         {
             throw new DataException($"{name} needs the type {physical.ToString().ToUpperInvariant()} ({place}).");
         }
 
-        var schema = new Schema(known)
+        var schema = new Schema(schemaType)
         {
             Name = name,
             Doc = TextOf(json, "doc"),
-            Version = json.TryGetProperty("version", out var version) && version.TryGetInt32(out var number) ? number : null,
+            Version = ReadVersion(json),
             IsOptional = json.TryGetProperty("isOptional", out var optional) && optional.ValueKind == JsonValueKind.True,
-            Parameters = json.TryGetProperty("parameters", out var parameters) && parameters.ValueKind == JsonValueKind.Object
-                ? parameters.EnumerateObject().ToDictionary(property => property.Name, property => property.Value.ToString())
-                : new Dictionary<string, string>(),
-            KeySchema = Inner("keySchema"),
-            ValueSchema = Inner("valueSchema"),
-            Fields = json.TryGetProperty("fieldSchemas", out var fields) && fields.ValueKind == JsonValueKind.Object
-                ? [.. fields.EnumerateObject().Select(property => new Field(property.Name, Read(property.Value, $"the field '{property.Name}'")))]
-                : [],
+            Parameters = GetMembers(json, "parameters").ToDictionary(member => member.Name, member => member.Value.ToString()),
+            KeySchema = ReadNestedSchema("keySchema"),
+            ValueSchema = ReadNestedSchema("valueSchema"),
+            Fields = [.. GetMembers(json, "fieldSchemas").Select(ReadField)],
         };
         if (name == LogicalTypes.Decimal)
         {
             _ = LogicalTypes.ScaleOf(schema);
         }
 
-        return json.TryGetProperty("defaultValue", out var otherwise) && otherwise.ValueKind != JsonValueKind.Null
-            ? schema.WithDefault(DefaultOf(schema, otherwise, place))
-            : schema;
+        if (json.TryGetProperty("defaultValue", out var defaultValue) && defaultValue.ValueKind != JsonValueKind.Null)
+        {
+            return schema.WithDefault(DefaultOf(schema, defaultValue, place));
+        }
 
-        Schema? Inner(string property) =>
+        return schema;
+
+        Schema? ReadNestedSchema(string property) =>
             json.TryGetProperty(property, out var inner) && inner.ValueKind == JsonValueKind.Object ? Read(inner, place) : null;
+    }
+
+    private static Field ReadField(JsonProperty member) =>
+        new(member.Name, Read(member.Value, $"the field '{member.Name}'"));
+
+    private static int? ReadVersion(JsonElement json) =>
+        json.TryGetProperty("version", out var version) && version.TryGetInt32(out var number) ? number : null;
+
+    private static JsonProperty[] GetMembers(JsonElement json, string property)
+    {
+        if (!json.TryGetProperty(property, out var value) || value.ValueKind != JsonValueKind.Object)
+        {
+            return [];
+        }
+
+        return [.. value.EnumerateObject()];
     }
 
     private static object DefaultOf(Schema schema, JsonElement json, string place)

@@ -7,6 +7,8 @@ namespace Milena.Connectors.Http;
 /// <summary>The value of the <c>Authorization</c> header: none, a fixed value, or a token that is fetched from a service and renewed.</summary>
 internal sealed class Authorization : IDisposable
 {
+    private const int MaxTokenResponseBytes = 1 << 20;
+
     /// <summary>The lifetime assumed for a token if the service does not state one.</summary>
     private static readonly TimeSpan DefaultLifetime = TimeSpan.FromMinutes(5);
 
@@ -23,9 +25,16 @@ internal sealed class Authorization : IDisposable
     {
         _header = header;
         _source = source;
-        _caller = source is null
-            ? null
-            : new ServiceCaller(options! with { FollowsRedirects = false, MaxResponseBytes = 1 << 20, LimitSetting = "for tokens" }, None);
+        if (source is not null)
+        {
+            var tokenOptions = options! with
+            {
+                FollowsRedirects = false,
+                MaxResponseBytes = MaxTokenResponseBytes,
+                LimitSetting = "for tokens",
+            };
+            _caller = new ServiceCaller(tokenOptions, None);
+        }
     }
 
     public static Authorization None { get; } = new(null, null, null);
@@ -70,7 +79,8 @@ internal sealed class Authorization : IDisposable
         }
         catch (ConnectException e) when (source.OtherHeader is not null)
         {
-            _source = source = source with { Header = source.OtherHeader, OtherHeader = source.Header };
+            source = source with { Header = source.OtherHeader, OtherHeader = source.Header };
+            _source = source;
             if (e is RetriableException)
             {
                 throw;
@@ -97,13 +107,22 @@ internal sealed class Authorization : IDisposable
             throw new ConnectException($"The response of {response.Service} has no access token '{source.TokenProperty}'.");
         }
 
-        var life = json.RootElement.TryGetProperty("expires_in", out var seconds)
-            && double.TryParse(seconds.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            && number is > 0 and < int.MaxValue
-            ? TimeSpan.FromSeconds(number)
-            : DefaultLifetime;
+        var lifetime = ReadLifetime(json.RootElement);
+        var renewAfter = lifetime > 2 * Margin ? lifetime - Margin : lifetime / 2;
         _token = token.GetString();
-        _endsAt = Environment.TickCount64 + (long)(life > 2 * Margin ? life - Margin : life / 2).TotalMilliseconds;
+        _endsAt = Environment.TickCount64 + (long)renewAfter.TotalMilliseconds;
+    }
+
+    private static TimeSpan ReadLifetime(JsonElement response)
+    {
+        if (response.TryGetProperty("expires_in", out var expiresIn)
+            && double.TryParse(expiresIn.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
+            && seconds is > 0 and < int.MaxValue)
+        {
+            return TimeSpan.FromSeconds(seconds);
+        }
+
+        return DefaultLifetime;
     }
 }
 
@@ -134,12 +153,13 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
 
         // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need them as they are.
         var encoded = Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
-        var plain = Authorization.BasicHeader(id, secret);
-        return new TokenSource(
-            address, string.Join('&', form.Select(entry => $"{Uri.EscapeDataString(entry.Name)}={Uri.EscapeDataString(entry.Value)}")),
-            "application/x-www-form-urlencoded", isInHeader ? encoded : null, tokenProperty)
+        var unencoded = Authorization.BasicHeader(id, secret);
+        var header = isInHeader ? encoded : null;
+        var fields = form.Select(entry => $"{Uri.EscapeDataString(entry.Name)}={Uri.EscapeDataString(entry.Value)}");
+        var body = string.Join('&', fields);
+        return new TokenSource(address, body, "application/x-www-form-urlencoded", header, tokenProperty)
         {
-            OtherHeader = isInHeader && plain != encoded ? plain : null,
+            OtherHeader = isInHeader && unencoded != encoded ? unencoded : null,
         };
     }
 

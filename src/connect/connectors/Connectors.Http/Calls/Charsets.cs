@@ -15,7 +15,12 @@ internal static class Charsets
     {
         var encoding = Encodings.FindMarked(body) ?? Find(charset);
         var start = body.AsSpan().StartsWith(encoding.Preamble) ? encoding.Preamble.Length : 0;
-        return encoding.CodePage == Strict.CodePage ? body.AsMemory(start) : Strict.GetBytes(encoding.GetString(body, start, body.Length - start));
+        if (encoding.CodePage == Strict.CodePage)
+        {
+            return body.AsMemory(start);
+        }
+
+        return Strict.GetBytes(encoding.GetString(body, start, body.Length - start));
     }
 
     /// <exception cref="DecoderFallbackException">The body is not in that character set.</exception>
@@ -24,6 +29,11 @@ internal static class Charsets
     private static Encoding Find(string? charset)
     {
         var name = charset?.Trim('"', ' ') ?? "";
-        return name.Length == 0 ? Strict : Encodings.Find(name) ?? throw new ConnectException($"The character set '{name}' is unknown.");
+        if (name.Length == 0)
+        {
+            return Strict;
+        }
+
+        return Encodings.Find(name) ?? throw new ConnectException($"The character set '{name}' is unknown.");
     }
 }

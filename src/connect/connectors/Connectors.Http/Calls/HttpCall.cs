@@ -13,7 +13,12 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 
     public HttpRequestMessage ToMessage()
     {
-        var message = new HttpRequestMessage(Method, Address) { Content = Body is { } body ? new ReadOnlyMemoryContent(body) : null };
+        var message = new HttpRequestMessage(Method, Address);
+        if (Body is { } body)
+        {
+            message.Content = new ReadOnlyMemoryContent(body);
+        }
+
         foreach (var (name, value) in Headers)
         {
             if (!message.Headers.TryAddWithoutValidation(name, value))
@@ -38,20 +43,31 @@ internal sealed record HttpResponse(
     public bool IsSuccess => Status is >= 200 and < 300;
 
     /// <summary>The error for a response that the caller cannot use. It is retriable if the same request may succeed later.</summary>
-    public ConnectException ToError(string prefix = "") => HttpRetry.IsTemporary(Status)
-        ? new RetriableException($"{prefix}{this}") { RetryAfter = RetryAfter }
-        : new ConnectException($"{prefix}{this}");
+    public ConnectException ToError(string prefix = "")
+    {
+        var message = $"{prefix}{this}";
+        if (HttpRetry.IsTemporary(Status))
+        {
+            return new RetriableException(message) { RetryAfter = RetryAfter };
+        }
 
-    /// <summary>A description for the connector's status: <c>http://host answered 404 Not Found: no such page</c>.</summary>
-    public override string ToString() => $"{Service} responded with {Status} {Reason}{(Body.Length == 0 ? "" : $": {Excerpt()}")}".TrimEnd();
+        return new ConnectException(message);
+    }
+
+    /// <summary>A description for the connector's status: <c>http://host responded with 404 Not Found: no such page</c>.</summary>
+    public override string ToString()
+    {
+        var details = Body.Length == 0 ? "" : $": {Excerpt()}";
+        return $"{Service} responded with {Status} {Reason}{details}".TrimEnd();
+    }
 
     /// <summary>The beginning of the body, on one line.</summary>
     public string Excerpt()
     {
-        var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, 4 * MaxShown)));
-        var line = string.Join(
-            ' ', new string([.. text.Select(character => char.IsControl(character) ? ' ' : character)])
-                .Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        const int MaxBytesPerCharacter = 4;
+        var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxBytesPerCharacter * MaxShown)));
+        var words = HeaderList.Clean(text).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var line = string.Join(' ', words);
         return line.Length > MaxShown ? $"{line[..MaxShown]}…" : line;
     }
 

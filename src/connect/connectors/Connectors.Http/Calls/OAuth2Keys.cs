@@ -48,8 +48,14 @@ internal static class OAuth2Keys
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public static TokenSource Read(ConfigValues config, string? url = null, string? tokenProperty = null, string? mode = null) =>
         TokenSource.ClientCredentials(
-            Addresses.Parse(Url, url ?? config.GetString(Url)), config.GetString(Id), config.GetString(Secret), config.Find(Scope),
-            (mode ?? config.GetString(Mode)).Equals("HEADER", StringComparison.OrdinalIgnoreCase),
-            tokenProperty ?? config.GetString(TokenProperty), config.GetString(IdProperty), config.GetString(SecretProperty),
-            config.GetString(GrantProperty), config.GetString(Grant));
+            address: Addresses.Parse(Url, url ?? config.GetString(Url)),
+            id: config.GetString(Id),
+            secret: config.GetString(Secret),
+            scope: config.Find(Scope),
+            isInHeader: (mode ?? config.GetString(Mode)).Equals("HEADER", StringComparison.OrdinalIgnoreCase),
+            tokenProperty: tokenProperty ?? config.GetString(TokenProperty),
+            idName: config.GetString(IdProperty),
+            secretName: config.GetString(SecretProperty),
+            grantName: config.GetString(GrantProperty),
+            grant: config.GetString(Grant));
 }

@@ -16,13 +16,16 @@ internal sealed class StatusCodes
         foreach (var range in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             var ends = range.Split(["..", "-"], StringSplitOptions.TrimEntries);
-            if (ends.Length > 2 || !TryRead(ends[0], 0, out var first) || !TryRead(ends[^1], Highest, out var last) || first > last
-                || (ends.Length == 1 && ends[0].Length == 0))
+            var isMalformed = ends.Length > 2 || ends is [""];
+            var first = ParseBound(ends[0], defaultStatus: 0);
+            var last = ParseBound(ends[^1], defaultStatus: Highest);
+            var isOrdered = first is not null && last is not null && first <= last;
+            if (isMalformed || !isOrdered)
             {
                 throw new ConfigException($"'{range}' is no range of statuses such as 200..299.");
             }
 
-            codes._ranges.Add((first, last));
+            codes._ranges.Add((first!.Value, last!.Value));
         }
 
         return codes;
@@ -30,9 +33,15 @@ internal sealed class StatusCodes
 
     public bool Contains(int status) => _ranges.Any(range => status >= range.First && status <= range.Last);
 
-    private static bool TryRead(string text, int otherwise, out int status)
+    /// <returns>Null if the text is not a status code.</returns>
+    private static int? ParseBound(string text, int defaultStatus)
     {
-        status = otherwise;
-        return text.Length == 0 || (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out status) && status <= Highest);
+        if (text.Length == 0)
+        {
+            return defaultStatus;
+        }
+
+        var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var status);
+        return isNumber && status <= Highest ? status : null;
     }
 }

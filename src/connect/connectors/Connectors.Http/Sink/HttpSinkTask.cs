@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>
@@ -21,7 +23,8 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
 
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        (_settings, _caller) = (SinkSettings.From(config), SinkSettings.Connect(config));
+        _settings = SinkSettings.From(config);
+        _caller = SinkSettings.Connect(config);
         _requests = new SinkRequests(_settings);
         return Task.CompletedTask;
     }
@@ -50,8 +53,9 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
                 problem = e;
             }
 
-            if (batch.Count > 0
-                && (problem is not null || batch.Count == _settings.BatchSize || (outgoing is not null && !batch[0].FitsTo(outgoing))))
+            var needsOtherRequest = batch.Count > 0 && outgoing is not null && !batch[0].FitsTo(outgoing);
+            var endsBatch = problem is not null || batch.Count == _settings.BatchSize || needsOtherRequest;
+            if (batch.Count > 0 && endsBatch)
             {
                 await SendBatchAsync(batch, cancellation);
                 batch.Clear();
@@ -90,8 +94,10 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         }
         catch (RetriableException e) when (_failures < (_settings.Retries ?? int.MaxValue))
         {
-            var backoff = HttpRetry.Backoff(_settings.Backoff, ++_failures);
-            throw new RetriableException(e.Message, e) { RetryAfter = backoff > e.RetryAfter ? backoff : e.RetryAfter };
+            _failures++;
+            var backoff = HttpRetry.Backoff(_settings.Backoff, _failures);
+            var delay = backoff > e.RetryAfter ? backoff : e.RetryAfter;
+            throw new RetriableException(e.Message, e) { RetryAfter = delay };
         }
         catch (RetriableException e)
         {
@@ -120,11 +126,12 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     }
 
     /// <summary>Whether the status is about a part of the request that is made of the records' data.</summary>
-    private bool IsAboutRecords(int status) => status switch
+    private bool IsAboutRecords(int status) => (HttpStatusCode)status switch
     {
-        400 or 409 or 413 or 422 => true,
-        404 or 410 or 414 => _requests.HasDataInAddress,
-        412 or 431 => _requests.HasDataInHeaders,
+        HttpStatusCode.BadRequest or HttpStatusCode.Conflict => true,
+        HttpStatusCode.RequestEntityTooLarge or HttpStatusCode.UnprocessableEntity => true,
+        HttpStatusCode.NotFound or HttpStatusCode.Gone or HttpStatusCode.RequestUriTooLong => _requests.HasDataInAddress,
+        HttpStatusCode.PreconditionFailed or HttpStatusCode.RequestHeaderFieldsTooLarge => _requests.HasDataInHeaders,
         _ => false,
     };
 }

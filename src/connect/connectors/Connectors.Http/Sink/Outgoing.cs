@@ -36,8 +36,8 @@ internal sealed class SinkRequests(SinkSettings settings)
         var address = Fill(settings.Url, record, Uri.EscapeDataString);
         if (isDeletion && !settings.Url.Names.Contains("key"))
         {
-            address = $"{address.TrimEnd('/')}/"
-                + $"{Uri.EscapeDataString(RecordText.Of(record.Key) ?? throw new DataException("The record has neither a key nor a value."))}";
+            var key = RecordText.Of(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
+            address = $"{address.TrimEnd('/')}/{Uri.EscapeDataString(key)}";
         }
 
         Addresses.CheckSteps(address);
@@ -47,9 +47,13 @@ internal sealed class SinkRequests(SinkSettings settings)
         }
 
         var headers = settings.Headers.Select(header => KeyValuePair.Create(header.Key, Fill(header.Value, record, HeaderList.Clean))).ToList();
-        return isDeletion
-            ? new Outgoing(record, HttpMethod.Delete, target, headers, default)
-            : new Outgoing(record, settings.Method, target, AddMediaType(headers, record.Value!), BodyOf(record.Value!));
+        if (isDeletion)
+        {
+            return new Outgoing(record, HttpMethod.Delete, target, headers, Body: default);
+        }
+
+        AddMediaType(headers, record.Value!);
+        return new Outgoing(record, settings.Method, target, headers, BodyOf(record.Value!));
     }
 
     /// <param name="batch">Records of one partition, in order.</param>
@@ -61,11 +65,8 @@ internal sealed class SinkRequests(SinkSettings settings)
         if (settings.IdempotencyHeader.Length > 0)
         {
             var (topic, partition, offset) = first.Record.Origin;
-            headers =
-            [
-                .. headers,
-                new(settings.IdempotencyHeader, batch.Count == 1 ? $"{topic}-{partition}-{offset}" : $"{topic}-{partition}-{offset}-{last.Offset}")
-            ];
+            var key = batch.Count == 1 ? $"{topic}-{partition}-{offset}" : $"{topic}-{partition}-{offset}-{last.Offset}";
+            headers = [.. headers, new(settings.IdempotencyHeader, key)];
         }
 
         return new HttpCall(first.Method, first.Address)
@@ -84,32 +85,37 @@ internal sealed class SinkRequests(SinkSettings settings)
             return template.Text;
         }
 
-        var values = template.Names.Distinct().ToDictionary(name => name, name => RecordText.Of(name switch
-        {
-            "topic" => record.Topic,
-            "partition" => record.Origin.Partition,
-            "offset" => record.Origin.Offset,
-            "key" => record.Key,
-            _ when name.StartsWith("key.", StringComparison.Ordinal) => RecordText.Find(record.Key, name["key.".Length..]),
-            _ => RecordText.Find(record.Value, name.StartsWith("value.", StringComparison.Ordinal) ? name["value.".Length..] : name),
-        }));
+        var values = template.Names.Distinct().ToDictionary(name => name, name => RecordText.Of(FindValue(record, name)));
         return template.Fill(values, escape) ?? throw new DataException($"The record has no {template.Missing(values)} for {template.Text}.");
     }
 
-    private List<KeyValuePair<string, string>> AddMediaType(List<KeyValuePair<string, string>> headers, object value)
+    private static object? FindValue(SinkRecord record, string name) => name switch
+    {
+        "topic" => record.Topic,
+        "partition" => record.Origin.Partition,
+        "offset" => record.Origin.Offset,
+        "key" => record.Key,
+        _ when name.StartsWith("key.", StringComparison.Ordinal) => RecordText.Find(record.Key, name["key.".Length..]),
+        _ when name.StartsWith("value.", StringComparison.Ordinal) => RecordText.Find(record.Value, name["value.".Length..]),
+        _ => RecordText.Find(record.Value, name),
+    };
+
+    private void AddMediaType(List<KeyValuePair<string, string>> headers, object value)
     {
         if (!headers.Any(header => header.Key.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)))
         {
-            headers.Add(
-                new(
-                    "Content-Type",
-                    settings.MediaType
-                        ?? (settings.QuotesTexts || !RecordText.IsPlain(value) ? "application/json"
-                            : value is string ? "text/plain; charset=utf-8"
-                            : "application/octet-stream")));
+            headers.Add(new("Content-Type", settings.MediaType ?? InferMediaType(value)));
+        }
+    }
+
+    private string InferMediaType(object value)
+    {
+        if (settings.QuotesTexts || !RecordText.IsPlain(value))
+        {
+            return "application/json";
         }
 
-        return headers;
+        return value is string ? "text/plain; charset=utf-8" : "application/octet-stream";
     }
 
     private ReadOnlyMemory<byte> BodyOf(object value) => value switch
@@ -130,7 +136,11 @@ internal sealed class SinkRequests(SinkSettings settings)
         body.Write(Encoding.UTF8.GetBytes(settings.Prefix));
         for (var i = 0; i < batch.Count; i++)
         {
-            body.Write(i == 0 ? [] : Encoding.UTF8.GetBytes(settings.Separator));
+            if (i > 0)
+            {
+                body.Write(Encoding.UTF8.GetBytes(settings.Separator));
+            }
+
             body.Write(batch[i].Body.Span);
         }
 

@@ -31,7 +31,7 @@ internal static class RecordText
         {
             value = value switch
             {
-                Struct one when one.Schema.IndexOf(name) >= 0 => one[name],
+                Struct structValue when structValue.Schema.IndexOf(name) >= 0 => structValue[name],
                 IReadOnlyDictionary<object, object?> map => map.GetValueOrDefault(name),
                 _ => null,
             };

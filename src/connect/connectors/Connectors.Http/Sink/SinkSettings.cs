@@ -21,73 +21,136 @@ internal sealed record SinkSettings(
     StatusCodes RejectCodes)
 {
     private const int UsualBatch = 500;
+    private const int MaxResponseBytes = 64 << 10;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public static SinkSettings From(ConfigValues config)
     {
         var isConfluent = config.Find(SinkKeys.Url) is null && config.Find(SinkKeys.ApiUrl) is not null;
-        var url = Template.Parse(
-            config.Find(isConfluent ? SinkKeys.ApiUrl : SinkKeys.Url)
-                ?? throw new ConfigException($"The required setting \"{SinkKeys.Url}\" is missing."));
-        Addresses.Check(isConfluent ? SinkKeys.ApiUrl : SinkKeys.Url, url);
-        var separator = config.GetString(SinkKeys.HeaderSeparator)[0];
+        var urlSetting = isConfluent ? SinkKeys.ApiUrl : SinkKeys.Url;
+        var urlText = config.Find(urlSetting)
+            ?? throw new ConfigException($"The required setting \"{SinkKeys.Url}\" is missing.");
+        var url = Template.Parse(urlText);
+        Addresses.Check(urlSetting, url);
+
         var asArray = config.GetBoolean(SinkKeys.AsArray);
-        // As in Aiven's connector, setting only the batch size does not turn batching on.
-        var hasBatches = config.GetBoolean(SinkKeys.Batching) || isConfluent || asArray;
+        var defaultBodyFormat = asArray ? "json" : "string";
+        var bodyFormat = config.Find(SinkKeys.BodyFormat) ?? defaultBodyFormat;
+        var (prefix, suffix, separator) = asArray ? ("[", "]", ",") : ReadBatchDelimiters(config, isConfluent);
+        int? retries = config.Find(SinkKeys.Retries) is null ? null : config.GetInt(SinkKeys.Retries);
         return new SinkSettings(
-            url,
-            new HttpMethod(config.GetString(SinkKeys.Method).ToUpperInvariant()),
-            [
-                .. new[]
-                {
-                    (Name: SinkKeys.MoreHeaders, Separator: ','),
-                    (Name: SinkKeys.Headers, Separator: separator),
-                    (Name: SinkKeys.SecretHeaders, Separator: separator)
-                }
-                    .SelectMany(list => HeaderList.Parse(list.Name, config.Find(list.Name) ?? "", list.Separator))
-                    .Select(header => KeyValuePair.Create(header.Key, Template.Parse(header.Value))),
-            ],
-            config.Find(SinkKeys.MediaType),
-            config.GetString(SinkKeys.IdempotencyHeader),
-            (config.Find(SinkKeys.BodyFormat) ?? (asArray ? "json" : "string")).Equals("json", StringComparison.OrdinalIgnoreCase),
-            config.GetString(SinkKeys.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase),
-            !hasBatches ? 1 : config.Find(SinkKeys.BatchSize) is null ? (isConfluent ? 1 : UsualBatch) : config.GetInt(SinkKeys.BatchSize),
-            asArray ? "[" : Find(config, SinkKeys.BatchPrefix) ?? "",
-            asArray ? "]" : Find(config, SinkKeys.BatchSuffix) ?? (isConfluent ? "" : "\n"),
-            asArray ? "," : Find(config, SinkKeys.BatchSeparator) ?? (isConfluent ? "," : "\n"),
-            config.Find(SinkKeys.NullValues)?.ToLowerInvariant() switch
-            {
-                "ignore" => NullBehavior.Ignore,
-                "delete" => NullBehavior.Delete,
-                "fail" => NullBehavior.Fail,
-                _ => isConfluent ? NullBehavior.Ignore : NullBehavior.Fail,
-            },
-            config.Find(SinkKeys.Retries) is null ? null : config.GetInt(SinkKeys.Retries),
-            config.GetMs(SinkKeys.Backoff),
-            StatusCodes.Parse(config.GetString(SinkKeys.RetryCodes)),
-            StatusCodes.Parse(config.GetString(SinkKeys.RejectCodes)));
+            Url: url,
+            Method: new HttpMethod(config.GetString(SinkKeys.Method).ToUpperInvariant()),
+            Headers: ReadHeaders(config),
+            MediaType: config.Find(SinkKeys.MediaType),
+            IdempotencyHeader: config.GetString(SinkKeys.IdempotencyHeader),
+            QuotesTexts: bodyFormat.Equals("json", StringComparison.OrdinalIgnoreCase),
+            HasNumericDecimals: config.GetString(SinkKeys.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase),
+            BatchSize: ReadBatchSize(config, isConfluent, asArray),
+            Prefix: prefix,
+            Suffix: suffix,
+            Separator: separator,
+            NullValues: ReadNullBehavior(config, isConfluent),
+            Retries: retries,
+            Backoff: config.GetMs(SinkKeys.Backoff),
+            RetryCodes: StatusCodes.Parse(config.GetString(SinkKeys.RetryCodes)),
+            RejectCodes: StatusCodes.Parse(config.GetString(SinkKeys.RejectCodes)));
     }
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public static ServiceCaller Connect(ConfigValues config)
     {
-        var timeout = config.Find(SinkKeys.RequestTimeout) is null
-            ? TimeSpan.FromSeconds(config.GetInt(SinkKeys.TimeoutSeconds))
-            : config.GetMs(SinkKeys.RequestTimeout);
-        var proxy = config.Find(SinkKeys.ProxyHost) is not { Length: > 0 } host ? null : new WebProxy(host, config.GetInt(SinkKeys.ProxyPort))
-        {
-            Credentials = config.Find(SinkKeys.ProxyUser) is { Length: > 0 } user
-                ? new NetworkCredential(user, config.Find(SinkKeys.ProxySecret))
-                : null,
-        };
+        var timeout = ReadRequestTimeout(config);
+        var proxy = CreateProxy(config);
         // Responses are only looked at for their status, and for the reason of an error.
         var options = new HttpCallerOptions(
-            config.GetMs(SinkKeys.ConnectTimeout), timeout, 64 << 10, proxy, FollowsRedirects: false, config.GetBoolean(SinkKeys.TrustAll))
+            config.GetMs(SinkKeys.ConnectTimeout), timeout, MaxResponseBytes, proxy, FollowsRedirects: false, config.GetBoolean(SinkKeys.TrustAll))
         {
             TruncatesResponses = true,
             TimeoutSetting = SinkKeys.TimeoutSeconds
         };
         return new ServiceCaller(options, AuthorizationOf(config, options with { TruncatesResponses = false }));
+    }
+
+    private static List<KeyValuePair<string, Template>> ReadHeaders(ConfigValues config)
+    {
+        var configuredSeparator = config.GetString(SinkKeys.HeaderSeparator)[0];
+        var headers = new List<KeyValuePair<string, Template>>();
+        AddHeaders(SinkKeys.MoreHeaders, ',');
+        AddHeaders(SinkKeys.Headers, configuredSeparator);
+        AddHeaders(SinkKeys.SecretHeaders, configuredSeparator);
+        return headers;
+
+        void AddHeaders(string setting, char separator)
+        {
+            foreach (var (name, value) in HeaderList.Parse(setting, config.Find(setting) ?? "", separator))
+            {
+                headers.Add(KeyValuePair.Create(name, Template.Parse(value)));
+            }
+        }
+    }
+
+    private static int ReadBatchSize(ConfigValues config, bool isConfluent, bool asArray)
+    {
+        // As in Aiven's connector, setting only the batch size does not turn batching on.
+        var hasBatches = config.GetBoolean(SinkKeys.Batching) || isConfluent || asArray;
+        if (!hasBatches)
+        {
+            return 1;
+        }
+
+        if (config.Find(SinkKeys.BatchSize) is not null)
+        {
+            return config.GetInt(SinkKeys.BatchSize);
+        }
+
+        return isConfluent ? 1 : UsualBatch;
+    }
+
+    private static (string Prefix, string Suffix, string Separator) ReadBatchDelimiters(ConfigValues config, bool isConfluent)
+    {
+        var defaultSuffix = isConfluent ? "" : "\n";
+        var defaultSeparator = isConfluent ? "," : "\n";
+        return (
+            Find(config, SinkKeys.BatchPrefix) ?? "",
+            Find(config, SinkKeys.BatchSuffix) ?? defaultSuffix,
+            Find(config, SinkKeys.BatchSeparator) ?? defaultSeparator);
+    }
+
+    private static NullBehavior ReadNullBehavior(ConfigValues config, bool isConfluent) =>
+        config.Find(SinkKeys.NullValues)?.ToLowerInvariant() switch
+        {
+            "ignore" => NullBehavior.Ignore,
+            "delete" => NullBehavior.Delete,
+            "fail" => NullBehavior.Fail,
+            _ => isConfluent ? NullBehavior.Ignore : NullBehavior.Fail,
+        };
+
+    private static TimeSpan ReadRequestTimeout(ConfigValues config)
+    {
+        if (config.Find(SinkKeys.RequestTimeout) is not null)
+        {
+            return config.GetMs(SinkKeys.RequestTimeout);
+        }
+
+        return TimeSpan.FromSeconds(config.GetInt(SinkKeys.TimeoutSeconds));
+    }
+
+    private static WebProxy? CreateProxy(ConfigValues config)
+    {
+        var host = config.Find(SinkKeys.ProxyHost);
+        if (string.IsNullOrEmpty(host))
+        {
+            return null;
+        }
+
+        var proxy = new WebProxy(host, config.GetInt(SinkKeys.ProxyPort));
+        if (config.Find(SinkKeys.ProxyUser) is { Length: > 0 } user)
+        {
+            proxy.Credentials = new NetworkCredential(user, config.Find(SinkKeys.ProxySecret));
+        }
+
+        return proxy;
     }
 
     private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options) =>
@@ -104,7 +167,10 @@ internal sealed record SinkSettings(
 
     /// <summary>Reads a setting untrimmed, unlike the others, so that it keeps its spaces and line breaks. Backslash escapes are resolved.</summary>
     private static string? Find(ConfigValues config, string name) =>
-        config.Settings.GetValueOrDefault(name) is not { } text ? null : Regex.Replace(text, @"\\([nrt\\])", match => match.Groups[1].Value switch
+        config.Settings.GetValueOrDefault(name) is { } text ? Unescape(text) : null;
+
+    private static string Unescape(string text) =>
+        Regex.Replace(text, @"\\([nrt\\])", match => match.Groups[1].Value switch
         {
             "n" => "\n",
             "r" => "\r",

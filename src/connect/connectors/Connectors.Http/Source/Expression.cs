@@ -9,6 +9,7 @@ namespace Milena.Connectors.Http;
 internal sealed class Expression
 {
     private const string Namespace = "offset.";
+    private const int MaxDigits = 18;
 
     private readonly List<Func<object, object>> _steps = [];
     private string? _otherwise;
@@ -32,7 +33,11 @@ internal sealed class Expression
 
         var end = rest.AsSpan().IndexOfAny("?![+-( ");
         var name = end < 0 ? rest : rest[..end];
-        name = name.StartsWith(Namespace, StringComparison.Ordinal) ? name[Namespace.Length..] : name;
+        if (name.StartsWith(Namespace, StringComparison.Ordinal))
+        {
+            name = name[Namespace.Length..];
+        }
+
         if (name.Length == 0 || !name.All(character => char.IsLetterOrDigit(character) || character is '_' or '.' or '@' or '$'))
         {
             throw Unknown(text);
@@ -56,7 +61,12 @@ internal sealed class Expression
             return _otherwise;
         }
 
-        var result = _steps.Aggregate((object)value, (current, step) => step(current));
+        object result = value;
+        foreach (var step in _steps)
+        {
+            result = step(result);
+        }
+
         return result is DateTimeOffset time ? Moments.Write(time) : Convert.ToString(result, CultureInfo.InvariantCulture);
     }
 
@@ -65,11 +75,20 @@ internal sealed class Expression
             $"'${{{text}}}' is not known here. Known are ${{offset.NAME}}, ${{offset.NAME!'otherwise'}}, + and - with a number, and ?datetime.iso, "
             + "?long, ?number, ?string['yyyy-MM-dd'], ?url, ?json_string, ?trim, ?upper_case and ?lower_case.");
 
-    private static DateTimeOffset TimeOf(object value) =>
-        value as DateTimeOffset?
-            ?? (Moments.TryRead((string)value, TimeZoneInfo.Utc, out var time)
-                ? time
-                : throw new ConnectException($"The offset has '{value}', which is no time."));
+    private static DateTimeOffset TimeOf(object value)
+    {
+        if (value is DateTimeOffset time)
+        {
+            return time;
+        }
+
+        if (!Moments.TryRead((string)value, TimeZoneInfo.Utc, out var parsed))
+        {
+            throw new ConnectException($"The offset has '{value}', which is no time.");
+        }
+
+        return parsed;
+    }
 
     private static decimal NumberOf(object value) => value switch
     {
@@ -80,7 +99,7 @@ internal sealed class Expression
     };
 
     /// <returns>The rest of the expression after this step.</returns>
-    private string AddStep(string rest, string whole)
+    private string AddStep(string rest, string expressionText)
     {
         switch (rest[0])
         {
@@ -89,21 +108,26 @@ internal sealed class Expression
                 return after;
             case '+' or '-':
                 var digits = rest[1..].TrimStart();
-                var length = digits.AsSpan().IndexOfAnyExceptInRange('0', '9') is >= 0 and var found ? found : digits.Length;
-                var number = length is > 0 and < 19
-                    ? decimal.Parse(digits[..length], CultureInfo.InvariantCulture) * (rest[0] == '-' ? -1 : 1)
-                    : throw Unknown(whole);
+                var length = CountLeadingDigits(digits);
+                if (length is 0 or > MaxDigits)
+                {
+                    throw Unknown(expressionText);
+                }
+
+                var sign = rest[0] == '-' ? -1 : 1;
+                var number = decimal.Parse(digits[..length], CultureInfo.InvariantCulture) * sign;
                 _steps.Add(value => NumberOf(value) + number);
                 return digits[length..];
             case '?':
-                var end = rest.AsSpan(1).IndexOfAnyExcept("abcdefghijklmnopqrstuvwxyz_.") is >= 0 and var found2 ? found2 + 1 : rest.Length;
-                return AddFunction(rest[1..end], rest[end..], whole);
+                var nameLength = rest.AsSpan(1).IndexOfAnyExcept("abcdefghijklmnopqrstuvwxyz_.");
+                var end = nameLength < 0 ? rest.Length : nameLength + 1;
+                return AddFunction(rest[1..end], rest[end..], expressionText);
             default:
-                throw Unknown(whole);
+                throw Unknown(expressionText);
         }
     }
 
-    private string AddFunction(string function, string rest, string whole)
+    private string AddFunction(string function, string rest, string expressionText)
     {
         switch (function.Split('.')[0])
         {
@@ -119,10 +143,16 @@ internal sealed class Expression
             case "string" when rest is ['[' or '(', ..]:
                 var pattern = ReadQuoted(rest[1..].TrimStart(), out var after);
                 var format = Moments.ToFormats(pattern, isForUtc: true)[0];
-                _steps.Add(value => TimeOf(value).UtcDateTime.ToString(format.Length == 1 ? $"%{format}" : format, CultureInfo.InvariantCulture));
+                if (format.Length == 1)
+                {
+                    // .NET would read a single letter as a standard format.
+                    format = $"%{format}";
+                }
+
+                _steps.Add(value => TimeOf(value).UtcDateTime.ToString(format, CultureInfo.InvariantCulture));
                 if (after.TrimStart() is not [']' or ')', ..] closed)
                 {
-                    throw Unknown(whole);
+                    throw Unknown(expressionText);
                 }
 
                 return closed[1..];
@@ -146,7 +176,7 @@ internal sealed class Expression
                 _steps.Add(value => value.ToString()!.ToLowerInvariant());
                 break;
             default:
-                throw Unknown(whole);
+                throw Unknown(expressionText);
         }
 
         return rest;
@@ -155,14 +185,21 @@ internal sealed class Expression
     /// <summary>Reads a quoted string, or a number.</summary>
     private static string ReadQuoted(string text, out string after)
     {
-        if (text is ['\'' or '"', ..] && text.IndexOf(text[0], 1) is > 0 and var close)
+        var closingQuote = text is ['\'' or '"', ..] ? text.IndexOf(text[0], 1) : -1;
+        if (closingQuote > 0)
         {
-            after = text[(close + 1)..];
-            return text[1..close];
+            after = text[(closingQuote + 1)..];
+            return text[1..closingQuote];
         }
 
-        var length = text.AsSpan().IndexOfAnyExceptInRange('0', '9') is >= 0 and var found ? found : text.Length;
+        var length = CountLeadingDigits(text);
         after = text[length..];
         return text[..length];
+    }
+
+    private static int CountLeadingDigits(string text)
+    {
+        var end = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
+        return end < 0 ? text.Length : end;
     }
 }

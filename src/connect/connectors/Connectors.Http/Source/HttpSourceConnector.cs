@@ -11,11 +11,11 @@ public sealed class HttpSourceConnector : SourceConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {
         var problems = new List<ConfigProblem>();
-        Check(SourceKeys.Url, () => new RequestTemplate(config));
-        Check(SourceKeys.OffsetPointers, () => new ResponseReader(config));
-        Check(SourceKeys.NextPointer, () => new Pages(config));
-        Check(SourceKeys.InitialOffset, () => HttpSourceTask.First(config));
-        Check(SourceKeys.AuthType, () => SourceConnection.Create(config).Dispose());
+        CheckSetting(SourceKeys.Url, () => new RequestTemplate(config));
+        CheckSetting(SourceKeys.OffsetPointers, () => new ResponseReader(config));
+        CheckSetting(SourceKeys.NextPointer, () => new Pages(config));
+        CheckSetting(SourceKeys.InitialOffset, () => HttpSourceTask.First(config));
+        CheckSetting(SourceKeys.AuthType, () => SourceConnection.Create(config).Dispose());
         if (config.Find(SourceKeys.NextParam) is { Length: > 0 } && config.Find(SourceKeys.NextPointer) is not { Length: > 0 })
         {
             problems.Add(
@@ -25,7 +25,7 @@ public sealed class HttpSourceConnector : SourceConnector
 
         return new(problems);
 
-        void Check(string setting, Action read) => problems.AddRange(ConfigChecks.ProblemsOf(setting, read));
+        void CheckSetting(string setting, Action read) => problems.AddRange(ConfigChecks.ProblemsOf(setting, read));
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)

@@ -25,13 +25,16 @@ internal sealed class HttpSourceTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _request, _reader, _pages) = (context, new RequestTemplate(config), new ResponseReader(config), new Pages(config));
+        _context = context;
+        _request = new RequestTemplate(config);
+        _reader = new ResponseReader(config);
+        _pages = new Pages(config);
         _mapper = new RecordMapper(config.GetString(SourceKeys.Topic), SourceKeys.ClassOf(config, SourceKeys.Mapper));
-        (_process, _skip) = (StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes)), StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes)));
+        _process = StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes));
+        _skip = StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes));
         _interval = config.GetMs(SourceKeys.Interval);
-        _catchUpInterval = SourceKeys.ClassOf(config, SourceKeys.Timer) == "FixedIntervalTimer"
-            ? _interval
-            : config.GetMs(SourceKeys.CatchUpInterval);
+        var hasFixedInterval = SourceKeys.ClassOf(config, SourceKeys.Timer) == "FixedIntervalTimer";
+        _catchUpInterval = hasFixedInterval ? _interval : config.GetMs(SourceKeys.CatchUpInterval);
         var filter = SourceKeys.ClassOf(config, SourceKeys.Filter) switch
         {
             "PassthroughRecordFilterFactory" => SeenFilter.None,
@@ -45,11 +48,18 @@ internal sealed class HttpSourceTask : SourceTask
             _ => ListOrder.Implicit,
         };
         var stored = await context.FindOffsetAsync(RecordMapper.SourcePartition, cancellation);
-        _progress = new Progress(stored is { Count: > 0 } ? Position.From(stored) : First(config), filter, order);
+        var position = stored is { Count: > 0 } ? Position.From(stored) : First(config);
+        _progress = new Progress(position, filter, order);
         _caller = SourceConnection.Create(config);
-        context.ReportStatus("records", _reader.HasTimes || (_reader.HasProperties && _request.UsesOffset) || filter == SeenFilter.None
-            ? null
-            : $"All records of each response are sent: without a timestamp in {SourceKeys.OffsetPointers}, new ones are not known.");
+
+        string? warning = null;
+        var sendsOffsetInRequest = _reader.HasProperties && _request.UsesOffset;
+        if (!_reader.HasTimes && !sendsOffsetInRequest && filter != SeenFilter.None)
+        {
+            warning = $"All records of each response are sent: without a timestamp in {SourceKeys.OffsetPointers}, new ones are not known.";
+        }
+
+        context.ReportStatus("records", warning);
     }
 
     /// <exception cref="ConfigException">The initial offset is invalid.</exception>
@@ -57,9 +67,8 @@ internal sealed class HttpSourceTask : SourceTask
     {
         try
         {
-            return Position.From(
-                PairList.Parse(SourceKeys.InitialOffset, config.GetString(SourceKeys.InitialOffset))
-                    .ToDictionary(pair => pair.Key, pair => (object?)pair.Value));
+            var pairs = PairList.Parse(SourceKeys.InitialOffset, config.GetString(SourceKeys.InitialOffset));
+            return Position.From(pairs.ToDictionary(pair => pair.Key, pair => (object?)pair.Value));
         }
         catch (ConnectException e) when (e is not ConfigException)
         {
@@ -69,7 +78,8 @@ internal sealed class HttpSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        if (_dueAt - Environment.TickCount64 is > 0 and var wait)
+        var wait = _dueAt - Environment.TickCount64;
+        if (wait > 0)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(wait, MaxWaitMs)), cancellation);
             return [];
@@ -126,7 +136,7 @@ internal sealed class HttpSourceTask : SourceTask
     private List<SourceRecord> Take(HttpResponse response, JsonElement json, IReadOnlyList<Item> items)
     {
         var hasMore = _pages.MoveNext(response, json, items);
-        var before = _progress.Time;
+        var previousTime = _progress.Time;
         var records = _progress.Take(items, hasMore, out var isComplete).Select(item => _mapper.Map(item.Item, item.Offset)).ToList();
         if (hasMore && !isComplete)
         {
@@ -135,7 +145,7 @@ internal sealed class HttpSourceTask : SourceTask
         }
 
         // If the newest record is old, the source is behind: the service returns only part of its backlog each time.
-        var isBehind = _progress.Time is { } newest && newest != before && newest < DateTimeOffset.UtcNow - _interval;
+        var isBehind = _progress.Time is { } newest && newest != previousTime && newest < DateTimeOffset.UtcNow - _interval;
         EndList(isBehind ? _catchUpInterval : _interval);
         return records;
     }

@@ -7,6 +7,8 @@ namespace Milena.Connectors.Http;
 /// <summary>A JSON pointer (RFC 6901), such as <c>/items/0/id</c>. A single slash or an empty string means the whole document.</summary>
 internal sealed class JsonPointer
 {
+    private const int MaxListedMembers = 20;
+
     private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly string[] _steps;
@@ -28,12 +30,7 @@ internal sealed class JsonPointer
         return text switch
         {
             "" or "/" => Root,
-            ['/', ..] => new JsonPointer(
-                text,
-                [
-                    .. text[1..].Split('/')
-                        .Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))
-                ]),
+            ['/', ..] => new JsonPointer(text, [.. text[1..].Split('/').Select(UnescapeSegment)]),
             _ => throw new ConfigException($"'{text}' is no JSON pointer: it begins with a slash, as in /{text.Replace('.', '/')}."),
         };
     }
@@ -73,9 +70,12 @@ internal sealed class JsonPointer
         _ => JsonSerializer.Serialize(json, Compact),
     };
 
+    private static string UnescapeSegment(string segment) =>
+        segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+
     private static string Describe(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => $"has {string.Join(", ", json.EnumerateObject().Take(20).Select(member => member.Name))}",
+        JsonValueKind.Object => $"has {string.Join(", ", json.EnumerateObject().Take(MaxListedMembers).Select(member => member.Name))}",
         JsonValueKind.Array => $"is a list of {json.GetArrayLength()}",
         _ => $"is {json.ValueKind.ToString().ToLowerInvariant()}",
     };

@@ -10,28 +10,40 @@ internal static class Moments
     /// <summary>Smaller numbers are seconds since 1970, larger ones milliseconds. As seconds, this limit is in the year 5138.</summary>
     private const decimal FirstMilliseconds = 100_000_000_000;
 
+    private const decimal Year1EpochMs = -62_135_596_800_000;
+    private const decimal Year10000EpochMs = 253_402_300_800_000;
+    private const int MaxOptionalParts = 4;
+
     /// <summary>In ISO 8601, with as many groups of three decimals as Java writes.</summary>
     public static string Write(DateTimeOffset time)
     {
         var fraction = time.Ticks % TimeSpan.TicksPerSecond;
-        return time.UtcDateTime.ToString(
-            fraction == 0 ? "yyyy-MM-dd'T'HH:mm:ss'Z'" : fraction % 10_000 == 0 ? "yyyy-MM-dd'T'HH:mm:ss.fff'Z'" : "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'",
-            CultureInfo.InvariantCulture);
+        var format = fraction switch
+        {
+            0 => "yyyy-MM-dd'T'HH:mm:ss'Z'",
+            _ when fraction % TimeSpan.TicksPerMillisecond == 0 => "yyyy-MM-dd'T'HH:mm:ss.fff'Z'",
+            _ => "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'",
+        };
+        return time.UtcDateTime.ToString(format, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Reads a number of seconds or milliseconds, or a string such as <c>2026-01-31T12:00:00.5+0100</c>.</summary>
     /// <param name="zone">The zone of times that name none.</param>
     public static bool TryRead(string text, TimeZoneInfo zone, out DateTimeOffset time)
     {
+        time = default;
         if (decimal.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
         {
             var milliseconds = Math.Abs(number) < FirstMilliseconds ? number * 1000 : number;
-            var isKnown = milliseconds is > -62_135_596_800_000 and < 253_402_300_800_000;
-            time = isKnown ? DateTimeOffset.UnixEpoch.AddTicks((long)(milliseconds * TimeSpan.TicksPerMillisecond)) : default;
-            return isKnown;
+            if (milliseconds is <= Year1EpochMs or >= Year10000EpochMs)
+            {
+                return false;
+            }
+
+            time = DateTimeOffset.UnixEpoch.AddTicks((long)(milliseconds * TimeSpan.TicksPerMillisecond));
+            return true;
         }
 
-        time = default;
         if (!DateTime.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var moment))
         {
             return false;
@@ -56,25 +68,32 @@ internal static class Moments
     {
         try
         {
-            if (pattern.Count(character => character == '[') > 4)
+            if (pattern.Count(character => character == '[') > MaxOptionalParts)
             {
                 throw new ConfigException($"The pattern '{pattern}' has more than four parts that may be left out.");
             }
 
-            return FormatsOf(PatternPart.Split(pattern, DateDialect.DateTimeFormatter));
+            return ExpandFormats(PatternPart.Split(pattern, DateDialect.DateTimeFormatter));
         }
         catch (FormatException e)
         {
             throw new ConfigException(e.Message);
         }
 
-        string[] FormatsOf(ImmutableArray<PatternPart> parts) => parts.Aggregate<PatternPart, string[]>([""], (formats, part) =>
+        string[] ExpandFormats(ImmutableArray<PatternPart> parts)
         {
-            string[] choices = part.Letter == '[' ? [.. FormatsOf(part.Parts), ""] : [FormatOf(part)];
-            return [.. formats.SelectMany(format => choices.Select(choice => format + choice))];
-        });
+            string[] formats = [""];
+            foreach (var part in parts)
+            {
+                var isOptional = part.Letter == '[';
+                string[] choices = isOptional ? [.. ExpandFormats(part.Parts), ""] : [TranslatePart(part)];
+                formats = [.. formats.SelectMany(format => choices.Select(choice => format + choice))];
+            }
 
-        string FormatOf(PatternPart part) => (part.Letter, isForUtc) switch
+            return formats;
+        }
+
+        string TranslatePart(PatternPart part) => (part.Letter, isForUtc) switch
         {
             ('y' or 'u', _) => new string('y', part.Count),
             ('M' or 'd' or 'H' or 'h' or 'm' or 's', _) => new string(part.Letter, part.Count),
@@ -91,8 +110,14 @@ internal static class Moments
         };
     }
 
-    private static DateTimeOffset InZone(DateTime moment, TimeZoneInfo zone) =>
-        moment.Kind == DateTimeKind.Utc
-            ? new DateTimeOffset(moment)
-            : new DateTimeOffset(moment, zone.GetUtcOffset(DateTime.SpecifyKind(moment, DateTimeKind.Unspecified))).ToUniversalTime();
+    private static DateTimeOffset InZone(DateTime moment, TimeZoneInfo zone)
+    {
+        if (moment.Kind == DateTimeKind.Utc)
+        {
+            return new DateTimeOffset(moment);
+        }
+
+        var offset = zone.GetUtcOffset(DateTime.SpecifyKind(moment, DateTimeKind.Unspecified));
+        return new DateTimeOffset(moment, offset).ToUniversalTime();
+    }
 }

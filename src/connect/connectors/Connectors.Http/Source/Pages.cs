@@ -52,28 +52,52 @@ internal sealed class Pages(ConfigValues config)
     {
         if (Counts)
         {
-            var hashes = items.Select(item => item.Hash).ToArray();
-            if (hashes.Length > 0 && hashes.SequenceEqual(_last))
-            {
-                throw new ConnectException(
-                    $"{response.Service} responds with the same records again, and not with the next page: "
-                    + $"it does not know the parameter {_offsetParam ?? _numberParam}.");
-            }
-
-            _last = hashes;
-            _records = _records + items.Count;
-            _number = _number + 1;
-            return items.Count > 0;
+            return TryAdvanceCounters(response, items);
         }
 
         var next = _nextPointer?.Find(json) is { } found ? JsonPointer.TextOf(found) : null;
-        if (_nextParam is not null)
+        return _nextParam is not null ? TryAdvanceToken(response, next) : TryAdvanceLink(response, next);
+    }
+
+    private bool TryAdvanceCounters(HttpResponse response, IReadOnlyList<Item> items)
+    {
+        var hashes = items.Select(item => item.Hash).ToArray();
+        if (hashes.Length > 0 && hashes.SequenceEqual(_last))
         {
-            return !string.IsNullOrEmpty(next) && (next != _token ? (_token = next) is not null : throw Same(response));
+            throw new ConnectException(
+                $"{response.Service} responds with the same records again, and not with the next page: "
+                + $"it does not know the parameter {_offsetParam ?? _numberParam}.");
         }
 
-        var link = next is { Length: > 0 }
-            && Uri.TryCreate(response.Address, next, out var address) ? address : _usesHeader ? response.NextLink : null;
+        _last = hashes;
+        _records += items.Count;
+        _number++;
+        return items.Count > 0;
+    }
+
+    private bool TryAdvanceToken(HttpResponse response, string? token)
+    {
+        if (string.IsNullOrEmpty(token))
+        {
+            return false;
+        }
+
+        if (token == _token)
+        {
+            throw Same(response);
+        }
+
+        _token = token;
+        return true;
+    }
+
+    private bool TryAdvanceLink(HttpResponse response, string? linkInBody)
+    {
+        if (string.IsNullOrEmpty(linkInBody) || !Uri.TryCreate(response.Address, linkInBody, out var link))
+        {
+            link = _usesHeader ? response.NextLink : null;
+        }
+
         if (link is null)
         {
             return false;
