@@ -33,7 +33,10 @@ internal sealed class Position
         }
 
         _seenKey = seen is null ? properties.GetValueOrDefault(KeyName) : null;
-        Time = properties.GetValueOrDefault(TimeName) is { } text && Moments.TryRead(text, TimeZoneInfo.Utc, out var time) ? time : null;
+        if (properties.GetValueOrDefault(TimeName) is { } text && Moments.TryRead(text, TimeZoneInfo.Utc, out var time))
+        {
+            Time = time;
+        }
     }
 
     /// <summary>The values that the next request can use: <c>key</c>, <c>timestamp</c>, and the properties that the user has named.</summary>
@@ -52,19 +55,35 @@ internal sealed class Position
             throw new ConnectException($"The offset's {TimeName} is '{time}'. It must be a time such as 2026-01-31T12:00:00Z.");
         }
 
-        return new Position(properties, offset.GetValueOrDefault(SeenName) is string seen ? Item.ReadHashes(seen) : null);
+        var hashes = offset.GetValueOrDefault(SeenName) is string seen ? Item.ReadHashes(seen) : null;
+        return new Position(properties, hashes);
     }
 
     /// <summary>How many records equal to this one were seen with this timestamp.</summary>
-    public int CountOf(Item item) =>
-        _counts.GetValueOrDefault(item.Hash) is > 0 and var count ? count : _seenKey is not null && item.Key == _seenKey ? 1 : 0;
+    public int CountOf(Item item)
+    {
+        if (_counts.TryGetValue(item.Hash, out var count))
+        {
+            return count;
+        }
+
+        // An offset without hashes names only the key of its last record.
+        var isLastRecord = _seenKey is not null && item.Key == _seenKey;
+        return isLastRecord ? 1 : 0;
+    }
 
     /// <summary>Whether the item has the time of this position, or without times the same properties.</summary>
-    public bool IsAt(Item item) =>
-        item.Time is { } time
-            ? time == Time
-            : Time is null && item.Properties.Count > 0
-                && item.Properties.All(property => Properties.GetValueOrDefault(property.Key) == property.Value);
+    public bool IsAt(Item item)
+    {
+        if (item.Time is { } time)
+        {
+            return time == Time;
+        }
+
+        return Time is null
+            && item.Properties.Count > 0
+            && item.Properties.All(property => Properties.GetValueOrDefault(property.Key) == property.Value);
+    }
 
     /// <returns>This position with the item added, or a new position if the item is past it.</returns>
     public Position Move(Item item)
@@ -121,14 +140,14 @@ internal sealed class Position
 
         private Dictionary<string, object?> Write()
         {
-            var all = properties.ToDictionary(property => property.Key, property => (object?)property.Value);
+            var entries = properties.ToDictionary(property => property.Key, property => (object?)property.Value);
             if (count > 0)
             {
                 var first = Math.Max(0, count - MaxStored);
-                all[SeenName] = Item.WriteHashes(seen.AsSpan(first, count - first));
+                entries[SeenName] = Item.WriteHashes(seen.AsSpan(first, count - first));
             }
 
-            return all;
+            return entries;
         }
     }
 }

@@ -49,7 +49,8 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     public IReadOnlyList<NewItem> Take(IReadOnlyList<Item> items, bool hasMore, out bool isComplete)
     {
         isComplete = false;
-        if (order == ListOrder.Ascending || (!hasMore && !IsWithinList))
+        var isSinglePage = !hasMore && !IsWithinList;
+        if (order == ListOrder.Ascending || isSinglePage)
         {
             IsWithinList = hasMore;
             return TakeInOrder(items);
@@ -85,14 +86,14 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     {
         IsWithinList = true;
         var page = new HashSet<long>(items.Select(item => item.Hash));
-        var began = _position.ToOffset();
+        var listStartOffset = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);
         // Skip records of the previous page: records that are added meanwhile push others onto the next page.
         foreach (var item in FindNew(InOrder(items)).Where(item => !_lastPage.Contains(item.Hash)).ToList())
         {
             if (_held is not null)
             {
-                result.Add(new NewItem(_held, began));
+                result.Add(new NewItem(_held, listStartOffset));
             }
 
             _held = item;
@@ -103,7 +104,11 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         }
 
         // Clone the held record, because it outlives the JSON document of its response.
-        _held = _held is null ? null : _held with { Value = _held.Value.Clone() };
+        if (_held is not null)
+        {
+            _held = _held with { Value = _held.Value.Clone() };
+        }
+
         _lastPage = page;
         if (!hasMore)
         {
@@ -121,7 +126,12 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
 
     private IEnumerable<Item> InOrder(IReadOnlyList<Item> items)
     {
-        var isDescending = order == ListOrder.Descending || (order == ListOrder.Implicit && items.Count > 1 && items[0].Time > items[^1].Time);
+        var isDescending = order switch
+        {
+            ListOrder.Descending => true,
+            ListOrder.Implicit => items.Count > 1 && items[0].Time > items[^1].Time,
+            _ => false,
+        };
         var ascending = isDescending ? items.Reverse() : items;
         return items.Any(item => item.Time is null) ? ascending : ascending.OrderBy(item => item.Time);
     }
@@ -129,8 +139,10 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     /// <summary>Filters out known records. If a response has more equal records than were seen before, the extra ones are new.</summary>
     private List<Item> FindNew(IEnumerable<Item> items)
     {
-        var again = new Dictionary<long, int>();
-        return [.. items.Where(item =>
+        var occurrences = new Dictionary<long, int>();
+        return [.. items.Where(IsNew)];
+
+        bool IsNew(Item item)
         {
             if (filter == SeenFilter.None)
             {
@@ -147,8 +159,9 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
                 return true;
             }
 
-            var count = again[item.Hash] = again.GetValueOrDefault(item.Hash) + 1;
+            var count = occurrences.GetValueOrDefault(item.Hash) + 1;
+            occurrences[item.Hash] = count;
             return filter != SeenFilter.Time && count > _position.CountOf(item);
-        })];
+        }
     }
 }

@@ -37,21 +37,25 @@ internal sealed class RecordMapper(string topic, string shape)
                 "StringKvSourceRecordMapper" =>
                     new SourceRecord(
                         Partition, offset, topic, Schema.String, JsonPointer.TextOf(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
-                _ => new SourceRecord(
-                    Partition, offset, topic, ValueSchema,
-                    new Struct(ValueSchema)
-                    {
-                        ["value"] = JsonPointer.TextOf(item.Value) ?? "null",
-                        ["key"] = item.Key,
-                        ["timestamp"] = time.ToUnixTimeMilliseconds()
-                    },
-                    KeySchema, new Struct(KeySchema) { ["key"] = item.Key }, Timestamp: time),
+                _ => CreateRecordWithSchema(item, offset, time),
             };
         }
         catch (InvalidOperationException e)
         {
             throw new ConnectException($"The record {item.Key} has a text that is no Unicode: {e.Message}", e);
         }
+    }
+
+    private SourceRecord CreateRecordWithSchema(Item item, IReadOnlyDictionary<string, object?> offset, DateTimeOffset time)
+    {
+        var value = new Struct(ValueSchema)
+        {
+            ["value"] = JsonPointer.TextOf(item.Value) ?? "null",
+            ["key"] = item.Key,
+            ["timestamp"] = time.ToUnixTimeMilliseconds(),
+        };
+        var key = new Struct(KeySchema) { ["key"] = item.Key };
+        return new SourceRecord(Partition, offset, topic, ValueSchema, value, KeySchema, key, Timestamp: time);
     }
 }
 
@@ -64,8 +68,9 @@ internal static class JsonData
         JsonValueKind.False => false,
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var number) => number,
+        JsonValueKind.Number when json.GetRawText().AsSpan().ContainsAny('.', 'e', 'E') => json.GetDouble(),
         // Integers that are too large for a long stay strings, so that they keep all digits.
-        JsonValueKind.Number => json.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 ? json.GetDouble() : json.GetRawText(),
+        JsonValueKind.Number => json.GetRawText(),
         JsonValueKind.Array => json.EnumerateArray().Select(Read).ToList(),
         JsonValueKind.Object => ReadObject(json),
         _ => null,

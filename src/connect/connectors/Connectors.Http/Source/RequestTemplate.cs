@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Milena.Connectors.Http;
@@ -34,7 +33,9 @@ internal sealed class RequestTemplate
         }
 
         var type = _headers.FirstOrDefault(header => header.Name.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)).Value?.Text;
-        _mediaType = type ?? (_body.Text.TrimStart() is ['{' or '[', ..] ? "application/json" : "text/plain; charset=utf-8");
+        var looksLikeJson = _body.Text.TrimStart() is ['{' or '[', ..];
+        var inferredType = looksLikeJson ? "application/json" : "text/plain; charset=utf-8";
+        _mediaType = type ?? inferredType;
         if (type is null && _body.Text.Length > 0)
         {
             _headers.Add(("Content-Type", Template.Parse(_mediaType)));
@@ -57,15 +58,24 @@ internal sealed class RequestTemplate
     /// <exception cref="ConnectException">The address or the body needs a value that is not there yet.</exception>
     public HttpCall Make(IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
-        return new HttpCall(_method, page ?? MakeAddress(offset, pageParams))
+        var address = page ?? MakeAddress(offset, pageParams);
+        var headers = new List<KeyValuePair<string, string>>();
+        foreach (var (name, template) in _headers)
         {
-            Headers =
-            [
-                .. _headers.Select(header => KeyValuePair.Create(header.Name, header.Value.Fill(offset, HeaderList.Clean)!))
-                    .Where(header => header.Value is not null)
-            ],
-            Body = _body.Text.Length == 0 ? null : Encoding.UTF8.GetBytes(MakeBody(offset) ?? throw Lacking(SourceKeys.Body, _body, offset)),
-        };
+            if (template.Fill(offset, HeaderList.Clean) is { } value)
+            {
+                headers.Add(KeyValuePair.Create(name, value));
+            }
+        }
+
+        byte[]? body = null;
+        if (_body.Text.Length > 0)
+        {
+            var text = MakeBody(offset) ?? throw Lacking(SourceKeys.Body, _body, offset);
+            body = Encoding.UTF8.GetBytes(text);
+        }
+
+        return new HttpCall(_method, address) { Headers = headers, Body = body };
     }
 
     private static Template Read(ConfigValues config, string name)
@@ -93,20 +103,51 @@ internal sealed class RequestTemplate
             Addresses.CheckSteps(text);
         }
 
-        var all = _params.Select(param => (param.Name, Value: param.Value.Fill(offset, value => value)))
-            .Where(entry => entry.Value is not null && !pageParams.Any(other => other.Key == entry.Name))
-            .Concat(pageParams.Select(param => (Name: param.Key, Value: (string?)param.Value)));
-        var query = string.Join('&', all.Select(entry => $"{Uri.EscapeDataString(entry.Name)}={Uri.EscapeDataString(entry.Value!)}"));
-        var hash = text.IndexOf('#', StringComparison.Ordinal);
-        text = hash < 0 ? text : text[..hash];
-        return Addresses.Parse(
-            SourceKeys.Url,
-            query.Length == 0
-                ? text
-                : string.Create(CultureInfo.InvariantCulture, $"{text}{(text.Contains('?', StringComparison.Ordinal) ? "&" : "?")}{query}"));
+        var fragmentStart = text.IndexOf('#', StringComparison.Ordinal);
+        if (fragmentStart >= 0)
+        {
+            text = text[..fragmentStart];
+        }
+
+        var query = BuildQuery(offset, pageParams);
+        if (query.Length > 0)
+        {
+            var separator = text.Contains('?', StringComparison.Ordinal) ? "&" : "?";
+            text = $"{text}{separator}{query}";
+        }
+
+        return Addresses.Parse(SourceKeys.Url, text);
     }
 
-    private string? MakeBody(IReadOnlyDictionary<string, string?> offset) =>
-        _mediaType.Contains("json", StringComparison.OrdinalIgnoreCase) ? _body.FillJson(offset)
-        : _body.Fill(offset, _mediaType.Contains("urlencoded", StringComparison.OrdinalIgnoreCase) ? Uri.EscapeDataString : value => value);
+    private string BuildQuery(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    {
+        var parameters = new List<KeyValuePair<string, string>>();
+        foreach (var (name, template) in _params)
+        {
+            var value = template.Fill(offset, escape: text => text);
+            if (value is not null && !pageParams.Any(pageParam => pageParam.Key == name))
+            {
+                parameters.Add(KeyValuePair.Create(name, value));
+            }
+        }
+
+        parameters.AddRange(pageParams);
+        var pairs = parameters.Select(pair => $"{Uri.EscapeDataString(pair.Key)}={Uri.EscapeDataString(pair.Value)}");
+        return string.Join('&', pairs);
+    }
+
+    private string? MakeBody(IReadOnlyDictionary<string, string?> offset)
+    {
+        if (_mediaType.Contains("json", StringComparison.OrdinalIgnoreCase))
+        {
+            return _body.FillJson(offset);
+        }
+
+        if (_mediaType.Contains("urlencoded", StringComparison.OrdinalIgnoreCase))
+        {
+            return _body.Fill(offset, Uri.EscapeDataString);
+        }
+
+        return _body.Fill(offset, escape: value => value);
+    }
 }

@@ -17,18 +17,31 @@ internal sealed class ResponseReader
     /// <exception cref="ConfigException">A pointer or a pattern is wrong.</exception>
     public ResponseReader(ConfigValues config)
     {
-        _list = Read(SourceKeys.List, config.GetString(SourceKeys.List));
-        _record = Read(SourceKeys.Record, config.GetString(SourceKeys.Record));
-        var named = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers))
-            .Select(pair => (Name: pair.Key, Pointer: Read(SourceKeys.OffsetPointers, pair.Value))).ToList();
-        var old = config.Find(SourceKeys.KeyPointers)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
-        _keys = old.Length > 0
-            ? [.. old.Select(text => Read(SourceKeys.KeyPointers, text))]
-            : [.. named.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer)];
-        _time = config.Find(SourceKeys.TimePointer) is { Length: > 0 } pointer
-            ? Read(SourceKeys.TimePointer, pointer)
-            : named.FirstOrDefault(entry => entry.Name == Position.TimeName).Pointer;
-        _properties = [.. named.Where(entry => entry.Name is not (Position.KeyName or Position.TimeName))];
+        _list = ParsePointer(SourceKeys.List, config.GetString(SourceKeys.List));
+        _record = ParsePointer(SourceKeys.Record, config.GetString(SourceKeys.Record));
+        var offsetPointers = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers))
+            .Select(pair => (Name: pair.Key, Pointer: ParsePointer(SourceKeys.OffsetPointers, pair.Value)))
+            .ToList();
+        var legacyKeyPointers = config.Find(SourceKeys.KeyPointers)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+        if (legacyKeyPointers.Length > 0)
+        {
+            _keys = [.. legacyKeyPointers.Select(text => ParsePointer(SourceKeys.KeyPointers, text))];
+        }
+        else
+        {
+            _keys = [.. offsetPointers.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer)];
+        }
+
+        if (config.Find(SourceKeys.TimePointer) is { Length: > 0 } legacyTimePointer)
+        {
+            _time = ParsePointer(SourceKeys.TimePointer, legacyTimePointer);
+        }
+        else
+        {
+            _time = offsetPointers.FirstOrDefault(entry => entry.Name == Position.TimeName).Pointer;
+        }
+
+        _properties = [.. offsetPointers.Where(entry => entry.Name is not (Position.KeyName or Position.TimeName))];
         _formats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
         _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(config.GetString(SourceKeys.TimeZone)));
     }
@@ -50,7 +63,7 @@ internal sealed class ResponseReader
         };
     }
 
-    private static JsonPointer Read(string setting, string text)
+    private static JsonPointer ParsePointer(string setting, string text)
     {
         try
         {
@@ -66,11 +79,17 @@ internal sealed class ResponseReader
     {
         const string Subject = "a record of the response";
         var value = _record.Get(record, Subject);
-        var key = string.Join(
-            '+', _keys.Select(pointer => JsonPointer.TextOf(pointer.Get(record, Subject))).Where(text => !string.IsNullOrEmpty(text)));
-        return new Item(
-            key.Length > 0 ? key : Item.KeyFor(value), ReadTime(record),
-            _properties.ToDictionary(property => property.Name, property => JsonPointer.TextOf(property.Pointer.Get(record, Subject))), value);
+        var key = string.Join('+', _keys.Select(ReadText).Where(text => !string.IsNullOrEmpty(text)));
+        if (key.Length == 0)
+        {
+            key = Item.KeyFor(value);
+        }
+
+        var time = ReadTime(record);
+        var properties = _properties.ToDictionary(property => property.Name, property => ReadText(property.Pointer));
+        return new Item(key, time, properties, value);
+
+        string? ReadText(JsonPointer pointer) => JsonPointer.TextOf(pointer.Get(record, Subject));
     }
 
     private DateTimeOffset? ReadTime(JsonElement record)
@@ -82,23 +101,37 @@ internal sealed class ResponseReader
 
         var text = JsonPointer.TextOf(_time.Get(record, "a record of the response"))
             ?? throw new ConnectException($"A record of the response has null for its time at {_time.Text}.");
-        return (_formats is null ? Moments.TryRead(text, _zone, out var time) : Moments.TryRead(text, _formats, _zone, out time))
-            ? time
-            : throw new ConnectException(
-                $"A record of the response has '{text}' at {_time.Text}, which is no time"
-                    + $"{(_formats is null ? "" : $" by {SourceKeys.TimePattern}")}.");
+        if (!TryParseTime(text, out var time))
+        {
+            var hint = _formats is null ? "" : $" by {SourceKeys.TimePattern}";
+            throw new ConnectException($"A record of the response has '{text}' at {_time.Text}, which is no time{hint}.");
+        }
+
+        return time;
     }
+
+    private bool TryParseTime(string text, out DateTimeOffset time) =>
+        _formats is null ? Moments.TryRead(text, _zone, out time) : Moments.TryRead(text, _formats, _zone, out time);
 }
 
 /// <summary>Pairs in a setting: <c>key=/id, timestamp=/updated</c>.</summary>
 internal static class PairList
 {
     /// <exception cref="ConfigException">A pair lacks its equals sign.</exception>
-    public static IReadOnlyList<KeyValuePair<string, string>> Parse(string setting, string text) =>
-    [
-        .. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(pair => pair.IndexOf('=', StringComparison.Ordinal) is > 0 and var equals
-            ? KeyValuePair.Create(pair[..equals].Trim(), pair[(equals + 1)..].Trim())
-            : throw new ConfigException($"{setting}: '{pair}' is no pair such as name=value.")),
-    ];
+    public static IReadOnlyList<KeyValuePair<string, string>> Parse(string setting, string text)
+    {
+        var pairs = new List<KeyValuePair<string, string>>();
+        foreach (var pair in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            var equals = pair.IndexOf('=', StringComparison.Ordinal);
+            if (equals <= 0)
+            {
+                throw new ConfigException($"{setting}: '{pair}' is no pair such as name=value.");
+            }
+
+            pairs.Add(KeyValuePair.Create(pair[..equals].Trim(), pair[(equals + 1)..].Trim()));
+        }
+
+        return pairs;
+    }
 }

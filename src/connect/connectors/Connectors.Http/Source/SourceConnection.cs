@@ -18,27 +18,43 @@ internal static class SourceConnection
         return new ServiceCaller(options, AuthorizationOf(config, options));
     }
 
-    private static WebProxy? ProxyOf(ConfigValues config) =>
-        config.Find(SourceKeys.ProxyHost) is not { Length: > 0 } host ? null : new WebProxy(host, config.GetInt(SourceKeys.ProxyPort))
+    private static WebProxy? ProxyOf(ConfigValues config)
+    {
+        var host = config.Find(SourceKeys.ProxyHost);
+        if (string.IsNullOrEmpty(host))
         {
-            Credentials = config.Find(SourceKeys.ProxyUser) is { Length: > 0 } user
-                ? new NetworkCredential(user, config.Find(SourceKeys.ProxySecret))
-                : null,
-        };
+            return null;
+        }
 
-    private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options) =>
-        (SourceKeys.ClassOf(config, SourceKeys.AuthClass), config.GetString(SourceKeys.AuthType).ToLowerInvariant()) switch
+        var proxy = new WebProxy(host, config.GetInt(SourceKeys.ProxyPort));
+        if (config.Find(SourceKeys.ProxyUser) is { Length: > 0 } user)
+        {
+            proxy.Credentials = new NetworkCredential(user, config.Find(SourceKeys.ProxySecret));
+        }
+
+        return proxy;
+    }
+
+    private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options)
+    {
+        var authenticator = SourceKeys.ClassOf(config, SourceKeys.AuthClass);
+        var type = config.GetString(SourceKeys.AuthType).ToLowerInvariant();
+        return (authenticator, type) switch
         {
             ("NoneHttpAuthenticator", _) => Authorization.None,
             ("BasicHttpAuthenticator", _) or (_, "basic") =>
                 Authorization.Basic(config.GetString(SourceKeys.User), config.GetString(SourceKeys.Secret)),
             (_, "token") => Authorization.Fixed($"Bearer {config.GetString(SourceKeys.Token)}"),
-            (_, "token_endpoint") => Authorization.Renewed(
-                new TokenSource(
-                    Addresses.Parse(SourceKeys.TokenUrl, config.GetString(SourceKeys.TokenUrl)), config.GetString(SourceKeys.TokenPayload),
-                    "application/json", null, config.GetString(SourceKeys.TokenPath)),
-                options),
+            (_, "token_endpoint") => Authorization.Renewed(ReadTokenEndpoint(config), options),
             (_, "oauth2") => Authorization.Renewed(OAuth2Keys.Read(config), options),
             _ => Authorization.None,
         };
+    }
+
+    private static TokenSource ReadTokenEndpoint(ConfigValues config) => new(
+        Address: Addresses.Parse(SourceKeys.TokenUrl, config.GetString(SourceKeys.TokenUrl)),
+        Body: config.GetString(SourceKeys.TokenPayload),
+        MediaType: "application/json",
+        Header: null,
+        TokenProperty: config.GetString(SourceKeys.TokenPath));
 }

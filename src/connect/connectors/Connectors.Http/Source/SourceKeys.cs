@@ -196,14 +196,22 @@ internal static class SourceKeys
     public static string? FindRangeProblem(object value) => ConfigChecks.ErrorOf(() => StatusCodes.Parse((string)value));
 
     /// <summary>A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are accepted.</summary>
-    private static ConfigKey Class(string name, params string[] classes) =>
-        new(name, ConfigType.Class, $"One of {string.Join(", ", classes.Select(SimpleName))}.")
+    private static ConfigKey Class(string name, params string[] classes)
+    {
+        var simpleNames = classes.Select(SimpleName).ToList();
+        var choices = string.Join(", ", simpleNames);
+        return new(name, ConfigType.Class, $"One of {choices}.")
         {
             Default = Package + classes[0],
             Group = "Parts",
             Importance = ConfigImportance.Low,
-            FindProblem = value => classes.Any(text => SimpleName(text) == SimpleName((string)value))
-                ? null
-                : $"Classes of Java cannot run here. There are {string.Join(", ", classes.Select(SimpleName))}",
+            FindProblem = FindClassProblem,
         };
+
+        string? FindClassProblem(object value)
+        {
+            var isKnown = simpleNames.Contains(SimpleName((string)value));
+            return isKnown ? null : $"Classes of Java cannot run here. There are {choices}";
+        }
+    }
 }

@@ -61,7 +61,7 @@ internal sealed class Template
         var start = 0;
         for (var i = 0; i < text.Length; i++)
         {
-            if (text[i] == '$' && i + 1 < text.Length && text[i + 1] == '{')
+            if (text.AsSpan(i).StartsWith("${", StringComparison.Ordinal))
             {
                 i = EndOf(text, i + 2);
             }
@@ -81,15 +81,25 @@ internal sealed class Template
 
     /// <summary>For JSON: within quotes, a value is escaped; elsewhere it is a number, a boolean, null, or gets quotes.</summary>
     /// <inheritdoc cref="Fill(IReadOnlyDictionary{string, string?}, Func{string, string})"/>
-    public string? FillJson(IReadOnlyDictionary<string, string?> offset) =>
-        Fill(
-            offset,
-            (value, isInQuotes) => isInQuotes ? JsonEncodedText.Encode(value).Value : IsPlainJson(value) ? value : JsonSerializer.Serialize(value));
+    public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, EscapeJson);
 
     /// <summary>Names the properties that the offset lacks, for an error message.</summary>
-    public string Missing(IReadOnlyDictionary<string, string?> offset) =>
-        string.Join(", ",
-            _parts.Where(part => part.Expression is { } expression && expression.Fill(offset) is null).Select(part => part.Expression!.Name));
+    public string Missing(IReadOnlyDictionary<string, string?> offset)
+    {
+        var expressions = _parts.Select(part => part.Expression).OfType<Expression>();
+        var missing = expressions.Where(expression => expression.Fill(offset) is null);
+        return string.Join(", ", missing.Select(expression => expression.Name));
+    }
+
+    private static string EscapeJson(string value, bool isInQuotes)
+    {
+        if (isInQuotes)
+        {
+            return JsonEncodedText.Encode(value).Value;
+        }
+
+        return IsPlainJson(value) ? value : JsonSerializer.Serialize(value);
+    }
 
     private static bool IsPlainJson(string value)
     {
@@ -129,7 +139,10 @@ internal sealed class Template
         {
             if (quote != '\0')
             {
-                quote = text[i] == quote ? '\0' : quote;
+                if (text[i] == quote)
+                {
+                    quote = '\0';
+                }
             }
             else if (text[i] is '\'' or '"')
             {

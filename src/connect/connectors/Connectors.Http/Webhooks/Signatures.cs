@@ -9,6 +9,7 @@ namespace Milena.Connectors.Http;
 internal static class Signatures
 {
     private const string Bearer = "Bearer ";
+    private const long MaxUnixSeconds = 253_402_300_799;
 
     /// <summary>The maximum age of a Stripe signature. It includes the time, so that an intercepted request cannot be replayed later.</summary>
     private static readonly TimeSpan OldestStripe = TimeSpan.FromMinutes(5);
@@ -17,24 +18,31 @@ internal static class Signatures
     public static string? FindProblem(WebhookSettings settings, IHeaderDictionary headers, byte[] body, DateTimeOffset now) => settings.Proof switch
     {
         WebhookProof.Secret => FindSecretProblem(settings, headers[settings.SecretHeader].ToString()),
-        WebhookProof.GitHub =>
-            Matches(settings.Secret, body, headers["X-Hub-Signature-256"].ToString().Replace("sha256=", "", StringComparison.Ordinal))
-                ? null
-                : "The header X-Hub-Signature-256 is missing or wrong.",
+        WebhookProof.GitHub => FindGitHubProblem(settings.Secret, headers["X-Hub-Signature-256"].ToString(), body),
         WebhookProof.Stripe => FindStripeProblem(settings.Secret, headers["Stripe-Signature"].ToString(), body, now),
         _ => null,
     };
 
     private static string? FindSecretProblem(WebhookSettings settings, string value)
     {
-        value = settings.SecretHeader.Equals("Authorization", StringComparison.OrdinalIgnoreCase)
-                && value.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
-            ? value[Bearer.Length..]
-            : value;
-        return CryptographicOperations.FixedTimeEquals(
-                SHA256.HashData(Encoding.UTF8.GetBytes(value)), SHA256.HashData(Encoding.UTF8.GetBytes(settings.Secret)))
-            ? null
-            : $"The secret in the header {settings.SecretHeader} is missing or wrong.";
+        if (settings.SecretHeader.Equals("Authorization", StringComparison.OrdinalIgnoreCase)
+            && value.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase))
+        {
+            value = value[Bearer.Length..];
+        }
+
+        // Hashes have equal lengths, so the comparison does not reveal the length of the secret.
+        var actualHash = SHA256.HashData(Encoding.UTF8.GetBytes(value));
+        var expectedHash = SHA256.HashData(Encoding.UTF8.GetBytes(settings.Secret));
+        var isValid = CryptographicOperations.FixedTimeEquals(actualHash, expectedHash);
+        return isValid ? null : $"The secret in the header {settings.SecretHeader} is missing or wrong.";
+    }
+
+    private static string? FindGitHubProblem(string secret, string header, byte[] body)
+    {
+        var signature = header.Replace("sha256=", "", StringComparison.Ordinal);
+        var isValid = Matches(secret, body, signature);
+        return isValid ? null : "The header X-Hub-Signature-256 is missing or wrong.";
     }
 
     private static string? FindStripeProblem(string secret, string header, byte[] body, DateTimeOffset now)
@@ -42,7 +50,7 @@ internal static class Signatures
         var parts = header.Split(',').Select(part => part.Split('=', 2)).Where(part => part.Length == 2)
             .Select(part => (Name: part[0].Trim(), Value: part[1])).ToList();
         var time = parts.FirstOrDefault(part => part.Name == "t").Value;
-        if (!long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds > 253_402_300_799)
+        if (!long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds > MaxUnixSeconds)
         {
             return "The header Stripe-Signature is missing or wrong.";
         }
@@ -53,13 +61,14 @@ internal static class Signatures
             return "The header Stripe-Signature is missing or wrong.";
         }
 
-        return (now - DateTimeOffset.FromUnixTimeSeconds(seconds)).Duration() > OldestStripe ? "The signature is older than five minutes." : null;
+        var age = (now - DateTimeOffset.FromUnixTimeSeconds(seconds)).Duration();
+        return age > OldestStripe ? "The signature is older than five minutes." : null;
     }
 
-    private static bool Matches(string secret, byte[] signed, string signature)
+    private static bool Matches(string secret, byte[] payload, string signature)
     {
-        var wanted = HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), signed);
+        var expected = HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), payload);
         return CryptographicOperations.FixedTimeEquals(
-            Encoding.ASCII.GetBytes(Convert.ToHexStringLower(wanted)), Encoding.UTF8.GetBytes(signature.ToLowerInvariant()));
+            Encoding.ASCII.GetBytes(Convert.ToHexStringLower(expected)), Encoding.UTF8.GetBytes(signature.ToLowerInvariant()));
     }
 }

@@ -25,18 +25,16 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
 
             if (name == "application/x-www-form-urlencoded")
             {
-                var form = QueryHelpers.ParseQuery(Charsets.ToText(body, type?.CharSet));
-                return new WebhookBody(
-                    null,
-                    form.ToDictionary(pair => (object)pair.Key, pair => pair.Value.Count == 1
-                        ? pair.Value[0]
-                        : (object?)pair.Value.ToList<object?>()),
-                    null);
+                return new WebhookBody(Schema: null, ParseForm(Charsets.ToText(body, type?.CharSet)), Key: null);
             }
 
-            return name.StartsWith("text/", StringComparison.Ordinal) || name == "application/xml" || name.EndsWith("+xml", StringComparison.Ordinal)
-                ? new WebhookBody(Schema.String, Charsets.ToText(body, type?.CharSet), null)
-                : new WebhookBody(Schema.Bytes, body, null);
+            var isXml = name == "application/xml" || name.EndsWith("+xml", StringComparison.Ordinal);
+            if (isXml || name.StartsWith("text/", StringComparison.Ordinal))
+            {
+                return new WebhookBody(Schema.String, Charsets.ToText(body, type?.CharSet), Key: null);
+            }
+
+            return new WebhookBody(Schema.Bytes, body, Key: null);
         }
         catch (Exception e) when (e is JsonException or DecoderFallbackException or InvalidOperationException or InvalidDataException)
         {
@@ -46,5 +44,17 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
         {
             throw new DataException(e.Message, e);
         }
+    }
+
+    /// <summary>A field that occurs several times becomes a list.</summary>
+    private static Dictionary<object, object?> ParseForm(string text)
+    {
+        var form = new Dictionary<object, object?>();
+        foreach (var (name, values) in QueryHelpers.ParseQuery(text))
+        {
+            form[name] = values.Count == 1 ? values[0] : values.ToList<object?>();
+        }
+
+        return form;
     }
 }

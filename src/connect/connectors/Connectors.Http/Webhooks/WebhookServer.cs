@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Milena.Connectors.Http;
 
@@ -71,16 +72,16 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         if (!_places.Wait(0))
         {
             context.Response.Headers.RetryAfter = "1";
-            await RespondAsync(context, 503, "There are too many requests at once. Try again.");
+            await RespondAsync(context, Status503ServiceUnavailable, "There are too many requests at once. Try again.");
             return;
         }
 
         try
         {
             var (status, message) = await TakeAsync(context);
-            if (status is 400 or 413 or 415)
+            if (status is Status400BadRequest or Status413PayloadTooLarge or Status415UnsupportedMediaType)
             {
-                // The body is at fault, so a retry cannot bring the record. Other errors pass, or mean that the request is no record at all.
+                // The body is at fault, so a retry cannot succeed. Other errors are temporary, or the request is not meant as a record.
                 task.ReportDropped($"POST {context.Request.Path} from {context.Connection.RemoteIpAddress}", message);
             }
 
@@ -101,19 +102,19 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         var request = context.Request;
         if (request.Headers.Origin is [{ } origin] && !settings.AllowsOrigin(origin))
         {
-            return (403, $"Pages of {origin} may not post. If the site is yours, add it to {WebhookSettings.AllowedOriginsKey}.");
+            return (Status403Forbidden, $"Pages of {origin} may not post. If the site is yours, add it to {WebhookSettings.AllowedOriginsKey}.");
         }
 
         var path = request.Path.Value ?? "/";
         if (settings.FindTopic(path) is not { } topic)
         {
-            return (404, "There is no topic for this path.");
+            return (Status404NotFound, "There is no topic for this path.");
         }
 
         if (!HttpMethods.IsPost(request.Method))
         {
             context.Response.Headers.Allow = "POST";
-            return (405, "Records are sent with POST.");
+            return (Status405MethodNotAllowed, "Records are sent with POST.");
         }
 
         byte[] bytes;
@@ -125,22 +126,24 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         }
         catch (BadHttpRequestException e)
         {
-            return (e.StatusCode, e.StatusCode == 413 ? $"The body is larger than {settings.MaxBytes} bytes." : e.Message);
+            var message = e.StatusCode == Status413PayloadTooLarge ? $"The body is larger than {settings.MaxBytes} bytes." : e.Message;
+            return (e.StatusCode, message);
         }
 
         if (Signatures.FindProblem(settings, request.Headers, bytes, DateTimeOffset.UtcNow) is { } problem)
         {
-            return (401, problem);
+            return (Status401Unauthorized, problem);
         }
 
-        if (request.Headers.ContentEncoding.Count > 0 || (request.ContentType?.StartsWith("multipart/", StringComparison.OrdinalIgnoreCase) ?? false))
+        var isMultipart = request.ContentType?.StartsWith("multipart/", StringComparison.OrdinalIgnoreCase) == true;
+        if (request.Headers.ContentEncoding.Count > 0 || isMultipart)
         {
-            return (415, "Compressed bodies and those of several parts are not taken.");
+            return (Status415UnsupportedMediaType, "Compressed bodies and those of several parts are not taken.");
         }
 
         if (bytes.Length == 0)
         {
-            return (400, "The body is empty.");
+            return (Status400BadRequest, "The body is empty.");
         }
 
         return await DeliverAsync(request, topic, bytes);
@@ -149,19 +152,19 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
     private async Task<(int Status, string Message)> DeliverAsync(HttpRequest request, string topic, byte[] bytes)
     {
         var headers = settings.Headers.SelectMany(name => request.Headers[name].Select(value => new Header(name, Schema.String, value))).ToList();
-        using var waiting = new CancellationTokenSource(settings.Timeout);
+        using var timeout = new CancellationTokenSource(settings.Timeout);
         try
         {
-            await deliver(new WebhookRequest(topic, WebhookBody.Read(request.ContentType, bytes, settings.KeyPointer), headers), waiting.Token);
-            return (200, "The record has arrived.");
+            await deliver(new WebhookRequest(topic, WebhookBody.Read(request.ContentType, bytes, settings.KeyPointer), headers), timeout.Token);
+            return (Status200OK, "The record has arrived.");
         }
         catch (DataException e)
         {
-            return (400, e.Message);
+            return (Status400BadRequest, e.Message);
         }
         catch (OperationCanceledException)
         {
-            return (503, "The record has not arrived yet. It may come twice when it is sent again.");
+            return (Status503ServiceUnavailable, "The record has not arrived yet. It may come twice when it is sent again.");
         }
     }
 }

@@ -87,22 +87,32 @@ internal sealed record WebhookSettings(
             _ => secret.Length > 0 ? WebhookProof.Secret : WebhookProof.None,
         };
         var topics = PairList.Parse(TopicsKey, config.GetString(TopicsKey));
+        if (!IPEndPoint.TryParse(listen, out var endPoint) || !listen.Contains(':', StringComparison.Ordinal))
+        {
+            throw new ConfigException($"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'.");
+        }
+
+        if (topics.Count == 0 || !topics.All(topic => topic.Key.StartsWith('/') && topic.Value.Length > 0))
+        {
+            throw new ConfigException($"{TopicsKey} must have paths and topics such as /orders=orders.");
+        }
+
+        if (secret.Length == 0 && proof != WebhookProof.None)
+        {
+            throw new ConfigException($"Signatures are checked with {SecretKey}, which is missing.");
+        }
+
+        var keyPointer = config.Find(PointerKey) is { Length: > 0 } pointer ? JsonPointer.Parse(pointer) : null;
         return new WebhookSettings(
-            IPEndPoint.TryParse(listen, out var endPoint) && listen.Contains(':', StringComparison.Ordinal)
-                ? endPoint
-                : throw new ConfigException($"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'."),
-            topics.Count > 0 && topics.All(topic => topic.Key.StartsWith('/') && topic.Value.Length > 0)
-                ? topics
-                : throw new ConfigException($"{TopicsKey} must have paths and topics such as /orders=orders."),
+            endPoint,
+            topics,
             proof,
-            secret.Length > 0 || proof == WebhookProof.None
-                ? secret
-                : throw new ConfigException($"Signatures are checked with {SecretKey}, which is missing."),
+            secret,
             config.GetString(SecretHeaderKey),
             config.GetLong(MaxBytesKey),
             config.GetInt(MaxRequestsKey),
             config.GetMs(TimeoutKey),
-            config.Find(PointerKey) is { Length: > 0 } pointer ? JsonPointer.Parse(pointer) : null,
+            keyPointer,
             [.. config.GetList(HeadersKey).Where(text => text.Length > 0)],
             [.. config.GetList(AllowedOriginsKey).Where(text => text.Length > 0)]);
     }
@@ -121,10 +131,15 @@ internal sealed record WebhookSettings(
     }
 
     /// <returns>Null if no topic is configured for the path.</returns>
-    public string? FindTopic(string path) =>
-        Topics.FirstOrDefault(
-            topic =>
-                topic.Key.EndsWith('*')
-                    ? path.StartsWith(topic.Key[..^1], StringComparison.Ordinal)
-                    : path.TrimEnd('/') == topic.Key.TrimEnd('/')).Value;
+    public string? FindTopic(string path) => Topics.FirstOrDefault(topic => IsPathMatch(topic.Key, path)).Value;
+
+    private static bool IsPathMatch(string pattern, string path)
+    {
+        if (pattern.EndsWith('*'))
+        {
+            return path.StartsWith(pattern[..^1], StringComparison.Ordinal);
+        }
+
+        return path.TrimEnd('/') == pattern.TrimEnd('/');
+    }
 }

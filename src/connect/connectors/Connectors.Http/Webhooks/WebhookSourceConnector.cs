@@ -13,11 +13,9 @@ public sealed class WebhookSourceConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.ReportStatus(
-            "security",
-            WebhookSettings.From(config).Proof == WebhookProof.None
-                ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set."
-                : null);
+        var isOpen = WebhookSettings.From(config).Proof == WebhookProof.None;
+        var warning = isOpen ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set." : null;
+        context.ReportStatus("security", warning);
         return Task.CompletedTask;
     }
 

@@ -73,7 +73,11 @@ internal sealed class WebhookSourceTask : SourceTask
     public override async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
-        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_server is not null)
+        {
+            await _server.DisposeAsync();
+        }
+
         _ending.Dispose();
         await base.DisposeAsync();
     }
@@ -81,9 +85,10 @@ internal sealed class WebhookSourceTask : SourceTask
     private async Task DeliverAsync(WebhookRequest request, CancellationToken cancellation)
     {
         var (schema, value, key) = request.Body;
+        var partition = _partitions.GetOrAdd(request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic });
+        var keySchema = key is null ? null : Schema.String;
         var record = new SourceRecord(
-            _partitions.GetOrAdd(request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic }), NoOffset, request.Topic, schema,
-            value, key is null ? null : Schema.String, key, Timestamp: DateTimeOffset.UtcNow)
+            partition, NoOffset, request.Topic, schema, value, keySchema, key, Timestamp: DateTimeOffset.UtcNow)
         {
             Headers = request.Headers
         };

@@ -28,15 +28,18 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         var quotes = !string.Equals(config.Find(Quoting), "never", StringComparison.OrdinalIgnoreCase);
         var ignored = new List<string>();
         var url = JdbcUrl.IsOne(text) ? JdbcUrl.Parse(text) : null;
-        var dialect = url is null
-            ? Dialects.OfConnectionString(text, config.Find(DialectName), quotes, installed ?? [])
-            : Dialects.OfScheme(url.Scheme, quotes, installed ?? []);
+        var dialect = url switch
+        {
+            null => Dialects.OfConnectionString(text, config.Find(DialectName), quotes, installed ?? []),
+            _ => Dialects.OfScheme(url.Scheme, quotes, installed ?? []),
+        };
         try
         {
             var builder = url is null ? dialect.BuildConnection(text) : dialect.BuildConnection(url, ignored);
-            var inUrl = dialect is InstalledDialect ? url?.Properties : null;
-            dialect.Complete(
-                builder, config.Find(User) ?? inUrl?.GetValueOrDefault("user"), config.Find(Secret) ?? inUrl?.GetValueOrDefault("password"));
+            var urlProperties = dialect is InstalledDialect ? url?.Properties : null;
+            var user = config.Find(User) ?? urlProperties?.GetValueOrDefault("user");
+            var password = config.Find(Secret) ?? urlProperties?.GetValueOrDefault("password");
+            dialect.Complete(builder, user, password);
             var isConfined = DatabaseFiles.FindFreeSql(dialect, config).Count == 0;
             if (isConfined)
             {
@@ -51,14 +54,17 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         }
         catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new ConfigException(url is null
-                ? $"The setting {Url} is neither a JDBC URL nor a connection string for {dialect.Name}: {e.Message}"
-                : $"The setting {Url} is no URL for {dialect.Name}: {e.Message}");
+            var problem = url is null ? "neither a JDBC URL nor a connection string" : "no URL";
+            throw new ConfigException($"The setting {Url} is {problem} for {dialect.Name}: {e.Message}");
         }
     }
 
-    public void ReportIgnored(IPluginContext context) =>
-        context.ReportStatus(Url, Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {string.Join(", ", Ignored)}.");
+    public void ReportIgnored(IPluginContext context)
+    {
+        var names = string.Join(", ", Ignored);
+        var notice = Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {names}.";
+        context.ReportStatus(Url, notice);
+    }
 
     /// <summary>Omits the connection string, because it may contain a password.</summary>
     public override string ToString() => Where;
@@ -80,7 +86,12 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         catch (Exception e)
         {
             await connection.DisposeAsync();
-            throw e is NotSupportedException ? new ConnectException($"{Where} cannot be reached: {e.Message} {Dialect.Needs}".Trim(), e) : e;
+            if (e is NotSupportedException)
+            {
+                throw new ConnectException($"{Where} cannot be reached: {e.Message} {Dialect.Needs}".Trim(), e);
+            }
+
+            throw;
         }
     }
 }

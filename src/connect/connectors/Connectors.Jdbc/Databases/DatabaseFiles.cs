@@ -57,7 +57,7 @@ internal static partial class DatabaseFiles
         }
 
         return connection.Keys.Cast<string>()
-            .SelectMany(key => PathsOf(database.Dialect, string.Concat(key.Where(char.IsLetter)).ToLowerInvariant(), $"{connection[key]}"))
+            .SelectMany(key => PathsOf(database.Dialect, NormalizeKey(key), $"{connection[key]}"))
             .Select(path => new ConfigFile(Database.Url, path));
     }
 
@@ -73,12 +73,12 @@ internal static partial class DatabaseFiles
     /// <summary>The settings whose SQL may reach any file. SQL that is not found here runs confined.</summary>
     public static IReadOnlyList<string> FindFreeSql(Dialect dialect, ConfigValues config)
     {
-        var given = SqlKeys.Where(name => !string.IsNullOrWhiteSpace(config.Settings.GetValueOrDefault(name)));
+        var sqlSettings = SqlKeys.Where(name => !string.IsNullOrWhiteSpace(config.Settings.GetValueOrDefault(name)));
         return dialect.Name switch
         {
             // Some functions of DuckDB take a path despite its locks, and then abort the process.
-            DuckDb => dialect.QuotesNames ? [.. given] : [.. given, Database.Quoting],
-            "SQLite" => [.. given.Where(name => FileStatement().IsMatch(config.Settings[name]!))],
+            DuckDb => dialect.QuotesNames ? [.. sqlSettings] : [.. sqlSettings, Database.Quoting],
+            "SQLite" => [.. sqlSettings.Where(name => FileStatement().IsMatch(config.Settings[name]!))],
             _ => [],
         };
     }
@@ -86,6 +86,8 @@ internal static partial class DatabaseFiles
     /// <summary>The first statement is always the connector's SELECT.</summary>
     [GeneratedRegex(@"\A[^;]*;.*\b(attach|vacuum|pragma)\b", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
     private static partial Regex FileStatement();
+
+    private static string NormalizeKey(string key) => string.Concat(key.Where(char.IsLetter)).ToLowerInvariant();
 
     /// <returns>Null stands for any file.</returns>
     private static string?[] PathsOf(Dialect dialect, string key, string value) => (dialect.Name, key) switch

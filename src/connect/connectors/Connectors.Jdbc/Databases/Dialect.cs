@@ -99,7 +99,13 @@ internal abstract class Dialect
     public string Quote(string name)
     {
         var (open, close) = Quotes;
-        return QuotesNames || !IsPlain(name) ? $"{open}{name.Replace($"{close}", $"{close}{close}")}{close}" : name;
+        if (!QuotesNames && IsPlain(name))
+        {
+            return name;
+        }
+
+        var escaped = name.Replace($"{close}", $"{close}{close}");
+        return $"{open}{escaped}{close}";
     }
 
     public string Quote(TableName table) => string.Join('.', table.Parts.Select(Quote));
@@ -161,17 +167,23 @@ internal abstract class Dialect
         await using var reader = await command.ExecuteReaderAsync(CommandBehavior.SchemaOnly, cancellation);
 
         // An outer join can make a NOT NULL column null. Trust the nullability only if the server reports it for the query itself.
-        return [.. (await reader.GetColumnSchemaAsync(cancellation)).Select(column => new Column(
-            column.ColumnName, TypeOf(column), !KnowsNullsOfQueries || column.AllowDBNull != false))];
+        var columns = await reader.GetColumnSchemaAsync(cancellation);
+        return [.. columns.Select(column => new Column(column.ColumnName, TypeOf(column), IsNullable(column)))];
+
+        bool IsNullable(DbColumn column) => !KnowsNullsOfQueries || column.AllowDBNull != false;
     }
 
     /// <summary>The type of a query's column, in the format of <see cref="Column.Type"/>.</summary>
-    public virtual string TypeOf(DbColumn column) =>
-        column.DataTypeName is { } name && !name.Contains('(') && column.NumericScale is { } scale
-        && name.ToLowerInvariant() is "decimal" or "numeric"
-            ? string.Create(CultureInfo.InvariantCulture, $"{column.DataTypeName}({column.NumericPrecision},{column.NumericScale})")
-                .ToLowerInvariant()
-            : (column.DataTypeName ?? "").ToLowerInvariant();
+    public virtual string TypeOf(DbColumn column)
+    {
+        var name = (column.DataTypeName ?? "").ToLowerInvariant();
+        if (name is "decimal" or "numeric" && column.NumericScale is { } scale)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{name}({column.NumericPrecision},{scale})");
+        }
+
+        return name;
+    }
 
     public abstract ColumnType Classify(TypeName type);
 
@@ -296,38 +308,38 @@ internal abstract class Dialect
     {
         var parts = new List<string>();
         var part = new System.Text.StringBuilder();
-        char? closing = null;
+        char? closingQuote = null;
         for (var i = 0; i < text.Length; i++)
         {
-            var c = text[i];
-            if (closing is { } end)
+            var character = text[i];
+            if (closingQuote is { } end)
             {
-                if (c != end)
+                if (character != end)
                 {
-                    part.Append(c);
+                    part.Append(character);
                 }
                 else if (i + 1 < text.Length && text[i + 1] == end)
                 {
-                    part.Append(c);
+                    part.Append(character);
                     i++;
                 }
                 else
                 {
-                    closing = null;
+                    closingQuote = null;
                 }
             }
-            else if (part.Length == 0 && c is '"' or '`' or '[')
+            else if (part.Length == 0 && character is '"' or '`' or '[')
             {
-                closing = c == '[' ? ']' : c;
+                closingQuote = character == '[' ? ']' : character;
             }
-            else if (c == '.')
+            else if (character == '.')
             {
                 parts.Add(part.ToString());
                 part.Clear();
             }
             else
             {
-                part.Append(c);
+                part.Append(character);
             }
         }
 

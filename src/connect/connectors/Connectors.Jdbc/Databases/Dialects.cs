@@ -23,8 +23,16 @@ internal static class Dialects
     /// <param name="name">The value of <c>dialect.name</c>, named as in Confluent's connector. If null or empty, the dialect is guessed.</param>
     public static Dialect OfConnectionString(string text, string? name, bool quotesNames, IEnumerable<DatabaseDialect> installed)
     {
-        var given = (name ?? "").Trim().ToLowerInvariant();
-        var scheme = given.Length == 0 ? Guess(text) : given.EndsWith(Suffix, StringComparison.Ordinal) ? given[..^Suffix.Length] : given;
+        var scheme = (name ?? "").Trim().ToLowerInvariant();
+        if (scheme.Length == 0)
+        {
+            scheme = Guess(text);
+        }
+        else if (scheme.EndsWith(Suffix, StringComparison.Ordinal))
+        {
+            scheme = scheme[..^Suffix.Length];
+        }
+
         return Find(scheme, quotesNames, installed) ?? throw new ConfigException(
             Database.DialectName, name,
             $"It may be {string.Join(", ", SchemesOf(installed))}, also with DatabaseDialect behind it. {Advice(scheme)}");
@@ -36,17 +44,27 @@ internal static class Dialects
         "postgresql" => new PostgreSqlDialect { QuotesNames = quotesNames },
         "sqlserver" => new SqlServerDialect { QuotesNames = quotesNames },
         "sqlite" => new SqliteDialect { QuotesNames = quotesNames },
-        _ => installed.FirstOrDefault(dialect => dialect.Schemes.Contains(scheme, StringComparer.OrdinalIgnoreCase)) is { } description
-            ? new InstalledDialect(description) { QuotesNames = quotesNames }
-            : null,
+        _ => FindInstalledDialect(scheme, quotesNames, installed),
     };
+
+    private static InstalledDialect? FindInstalledDialect(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed)
+    {
+        var description = installed.FirstOrDefault(dialect => dialect.Schemes.Contains(scheme, StringComparer.OrdinalIgnoreCase));
+        return description is null ? null : new InstalledDialect(description) { QuotesNames = quotesNames };
+    }
 
     private static IEnumerable<string> SchemesOf(IEnumerable<DatabaseDialect> installed) =>
         ["mysql", "mariadb", "postgresql", "sqlserver", "sqlite", .. installed.SelectMany(dialect => dialect.Schemes)];
 
-    private static string Advice(string scheme) => Packages.TryGetValue(scheme, out var package)
-        ? $"This database is a package of its own: milena connect install {package}"
-        : "Packages bring other databases: milena connect search --type database";
+    private static string Advice(string scheme)
+    {
+        if (Packages.TryGetValue(scheme, out var package))
+        {
+            return $"This database is a package of its own: milena connect install {package}";
+        }
+
+        return "Packages bring other databases: milena connect search --type database";
+    }
 
     /// <summary>Guesses the database from keywords that are typical of its driver's connection strings.</summary>
     private static string Guess(string text)

@@ -9,20 +9,21 @@ namespace Milena.Connectors.Jdbc;
 internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, string? Database, IReadOnlyDictionary<string, string> Properties)
 {
     private const string Prefix = "jdbc:";
+    private const int MySqlPort = 3306;
+    private const int PostgreSqlPort = 5432;
 
     public static bool IsOne(string text) => text.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
 
     /// <exception cref="ConfigException">The URL is malformed.</exception>
     public static JdbcUrl Parse(string text)
     {
-        var rest = text[Prefix.Length..];
-        var colon = rest.IndexOf(':');
-        var scheme = (colon < 0 ? rest : rest[..colon]).ToLowerInvariant();
-        rest = colon < 0 ? "" : rest[(colon + 1)..];
+        var (schemeText, afterScheme) = Split(text[Prefix.Length..], ':');
+        var scheme = schemeText.ToLowerInvariant();
+        var rest = afterScheme ?? "";
         return scheme switch
         {
-            "mysql" or "mariadb" => ParseWithQuery(scheme, WithoutVariant(rest), 3306),
-            "postgresql" => ParseWithQuery(scheme, rest, 5432),
+            "mysql" or "mariadb" => ParseWithQuery(scheme, WithoutVariant(rest), MySqlPort),
+            "postgresql" => ParseWithQuery(scheme, rest, PostgreSqlPort),
             "sqlserver" => ParseSqlServer(rest),
             "sqlite" => ParseSqlite(rest),
             _ => ParseOther(scheme, rest),
@@ -38,10 +39,9 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
 
     private static JdbcUrl ParseWithQuery(string scheme, string rest, int port)
     {
-        var mark = rest.IndexOf('?');
-        var properties = Pairs(mark < 0 ? "" : rest[(mark + 1)..], '&', Uri.UnescapeDataString);
-        var place = mark < 0 ? rest : rest[..mark];
-        if (!place.StartsWith("//", StringComparison.Ordinal))
+        var (address, query) = Split(rest, '?');
+        var properties = Pairs(query ?? "", '&', Uri.UnescapeDataString);
+        if (!address.StartsWith("//", StringComparison.Ordinal))
         {
             // In PostgreSQL's Java driver, 'jdbc:postgresql:shop' and 'jdbc:postgresql:/' mean localhost.
             if (scheme != "postgresql")
@@ -49,11 +49,10 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
                 throw Malformed(scheme, "//host:port/database");
             }
 
-            return new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(place.TrimStart('/'))), properties);
+            return new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(address.TrimStart('/'))), properties);
         }
 
-        var slash = place.IndexOf('/', 2);
-        var authority = slash < 0 ? place[2..] : place[2..slash];
+        var (authority, path) = Split(address[2..], '/');
         var at = authority.LastIndexOf('@');
         if (at >= 0)
         {
@@ -68,7 +67,8 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         }
 
         var hosts = authority.Split(',').Select(host => JdbcHost.Parse(host, port)).ToList();
-        return new JdbcUrl(scheme, hosts, slash < 0 ? null : NullIfEmpty(Uri.UnescapeDataString(place[(slash + 1)..])), properties);
+        var database = NullIfEmpty(Uri.UnescapeDataString(path ?? ""));
+        return new JdbcUrl(scheme, hosts, database, properties);
     }
 
     private static JdbcUrl ParseSqlServer(string rest)
@@ -78,9 +78,9 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
             throw Malformed("sqlserver", "//host:port;databaseName=shop");
         }
 
-        var (place, settings) = Split(rest[2..], ';');
-        var properties = Pairs(settings ?? "", ';', value => value is ['{', .., '}'] ? value[1..^1].Replace("}}", "}") : value);
-        var host = place.Length == 0 ? properties.GetValueOrDefault("serverName", "localhost") : place;
+        var (address, settings) = Split(rest[2..], ';');
+        var properties = Pairs(settings ?? "", ';', RemoveBraces);
+        var host = address.Length == 0 ? properties.GetValueOrDefault("serverName", "localhost") : address;
         return new JdbcUrl(
             "sqlserver",
             [JdbcHost.Parse(host, 0)],
@@ -88,19 +88,29 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
             properties);
     }
 
+    private static string RemoveBraces(string value) => value is ['{', .., '}'] ? value[1..^1].Replace("}}", "}") : value;
+
     private static JdbcUrl ParseSqlite(string rest)
     {
         var (file, query) = Split(rest, '?');
-        return new JdbcUrl("sqlite", [], file.Length == 0 ? ":memory:" : file, Pairs(query ?? "", '&', Uri.UnescapeDataString));
+        var database = file.Length == 0 ? ":memory:" : file;
+        return new JdbcUrl("sqlite", [], database, Pairs(query ?? "", '&', Uri.UnescapeDataString));
     }
 
     /// <summary>Only an installed dialect knows the form of its address, so <see cref="Database"/> gets all that precedes the properties.</summary>
     private static JdbcUrl ParseOther(string scheme, string rest)
     {
         // Oracle's URLs may have a password in quotes.
-        var quoted = rest.IndexOf('"') is >= 0 and var open && !rest.AsSpan(0, open).Contains('?') ? Math.Max(rest.IndexOf('"', open + 1), 0) : 0;
-        var (address, query) = Split(rest[quoted..], '?');
-        return new JdbcUrl(scheme, [], rest[..quoted] + address, Pairs(query ?? "", '&', Uri.UnescapeDataString));
+        var searchStart = 0;
+        var openingQuote = rest.IndexOf('"');
+        if (openingQuote >= 0 && !rest.AsSpan(0, openingQuote).Contains('?'))
+        {
+            var closingQuote = rest.IndexOf('"', openingQuote + 1);
+            searchStart = Math.Max(closingQuote, 0);
+        }
+
+        var (address, query) = Split(rest[searchStart..], '?');
+        return new JdbcUrl(scheme, [], rest[..searchStart] + address, Pairs(query ?? "", '&', Uri.UnescapeDataString));
     }
 
     /// <summary>Parses name=value pairs. If the separator is a semicolon, a value in braces may contain it.</summary>
@@ -111,9 +121,14 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         var inBraces = false;
         for (var i = 0; i <= text.Length; i++)
         {
-            if (i < text.Length && (text[i] != separator || inBraces))
+            var endsPair = i == text.Length || (text[i] == separator && !inBraces);
+            if (!endsPair)
             {
-                inBraces = separator == ';' && (text[i] == '{' || (inBraces && text[i] != '}'));
+                if (separator == ';' && text[i] is '{' or '}')
+                {
+                    inBraces = text[i] == '{';
+                }
+
                 continue;
             }
 
@@ -148,11 +163,19 @@ internal sealed record JdbcHost(string Name, int Port)
             return new JdbcHost(NameOf(text), defaultPort);
         }
 
-        return int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            && port is > 0 and <= ushort.MaxValue
-            ? new JdbcHost(NameOf(text[..colon]), port)
-            : throw new ConfigException($"'{text[(colon + 1)..]}' in the connection URL is no port.");
+        if (!int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            || port is <= 0 or > ushort.MaxValue)
+        {
+            throw new ConfigException($"'{text[(colon + 1)..]}' in the connection URL is no port.");
+        }
+
+        return new JdbcHost(NameOf(text[..colon]), port);
     }
 
-    private static string NameOf(string text) => text.Length == 0 ? "localhost" : text is ['[', .., ']'] ? text[1..^1] : text;
+    private static string NameOf(string text) => text switch
+    {
+        "" => "localhost",
+        ['[', .. var ipv6Address, ']'] => ipv6Address,
+        _ => text,
+    };
 }

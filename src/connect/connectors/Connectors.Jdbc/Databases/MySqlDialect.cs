@@ -125,7 +125,8 @@ internal sealed class MySqlDialect : Dialect
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
         var builder = (MySqlConnectionStringBuilder)connection;
-        (builder.UserID, builder.Password) = (user ?? builder.UserID, password ?? builder.Password);
+        builder.UserID = user ?? builder.UserID;
+        builder.Password = password ?? builder.Password;
 
         // With LOAD DATA LOCAL, a server could read this machine's files.
         builder.AllowLoadLocalInfile = false;
@@ -170,9 +171,11 @@ internal sealed class MySqlDialect : Dialect
     }
 
     /// <remarks>Enables strict mode. Otherwise the server truncates values that do not fit their columns, with only a warning.</remarks>
-    public override string? BeforeWriting(JdbcUrl? url) => url?.Properties.GetValueOrDefault(RejectsCutValues) is { } value && !IsTrue(value)
-        ? null
-        : "SET sql_mode = TRIM(LEADING ',' FROM CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'))";
+    public override string? BeforeWriting(JdbcUrl? url)
+    {
+        var keepsSqlMode = url?.Properties.GetValueOrDefault(RejectsCutValues) is { } value && !IsTrue(value);
+        return keepsSqlMode ? null : "SET sql_mode = TRIM(LEADING ',' FROM CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'))";
+    }
 
     public override string? SetIsolation(string level) => $"SET SESSION TRANSACTION ISOLATION LEVEL {level}";
 
@@ -186,20 +189,19 @@ internal sealed class MySqlDialect : Dialect
 
     public override string TypeOf(DbColumn column)
     {
-        var type = column is MySqlDbColumn { ProviderType: var provider }
-            ? provider switch
-            {
-                MySqlDbType.NewDecimal or MySqlDbType.Decimal =>
-                    string.Create(CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
-                MySqlDbType.Bit => string.Create(CultureInfo.InvariantCulture, $"bit({column.ColumnSize})"),
-                _ => base.TypeOf(column),
-            }
-            : base.TypeOf(column);
+        var type = (column as MySqlDbColumn)?.ProviderType switch
+        {
+            MySqlDbType.NewDecimal or MySqlDbType.Decimal =>
+                string.Create(CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
+            MySqlDbType.Bit => string.Create(CultureInfo.InvariantCulture, $"bit({column.ColumnSize})"),
+            _ => base.TypeOf(column),
+        };
         var isUnsigned = column.DataType == typeof(byte) || column.DataType == typeof(ushort)
             || column.DataType == typeof(uint) || column.DataType == typeof(ulong);
-        return isUnsigned && !type.Contains("unsigned", StringComparison.Ordinal) && !type.StartsWith("bit", StringComparison.Ordinal)
-            ? type + " unsigned"
-            : type;
+        var needsSuffix = isUnsigned
+            && !type.Contains("unsigned", StringComparison.Ordinal)
+            && !type.StartsWith("bit", StringComparison.Ordinal);
+        return needsSuffix ? type + " unsigned" : type;
     }
 
     public override ColumnType Classify(TypeName type) => type.Word switch
@@ -227,10 +229,15 @@ internal sealed class MySqlDialect : Dialect
     public override string Select(Column column) =>
         TypeName.Parse(column.Type).Word == "float" ? $"{base.Select(column)} + 0e0" : base.Select(column);
 
-    public override string ReadNumber(DbDataReader reader, int ordinal) =>
-        reader.GetFieldType(ordinal) == typeof(decimal)
-            ? ((MySqlDataReader)reader).GetMySqlDecimal(ordinal).ToString()
-            : base.ReadNumber(reader, ordinal);
+    public override string ReadNumber(DbDataReader reader, int ordinal)
+    {
+        if (reader.GetFieldType(ordinal) == typeof(decimal))
+        {
+            return ((MySqlDataReader)reader).GetMySqlDecimal(ordinal).ToString();
+        }
+
+        return base.ReadNumber(reader, ordinal);
+    }
 
     public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
@@ -243,11 +250,17 @@ internal sealed class MySqlDialect : Dialect
         _ => base.ReadTime(reader, ordinal),
     };
 
-    public override string? ReadInvalidTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) is MySqlDateTime time
-        ? string.Create(
+    public override string? ReadInvalidTime(DbDataReader reader, int ordinal)
+    {
+        if (reader.GetValue(ordinal) is not MySqlDateTime time)
+        {
+            return null;
+        }
+
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"{time.Year:0000}-{time.Month:00}-{time.Day:00} {time.Hour:00}:{time.Minute:00}:{time.Second:00}.{time.Microsecond:000000}")
-        : null;
+            $"{time.Year:0000}-{time.Month:00}-{time.Day:00} {time.Hour:00}:{time.Minute:00}:{time.Second:00}.{time.Microsecond:000000}");
+    }
 
     /// <remarks>Most SQL modes refuse to compare a time with an invalid date, so the two are compared as texts.</remarks>
     public override string FormatTime(string time) => $"CONCAT({time}, SUBSTRING('0000-00-00 00:00:00.000000', CHAR_LENGTH({time}) + 1))";
@@ -257,9 +270,25 @@ internal sealed class MySqlDialect : Dialect
         $"TO_DAYS({TimeIn(column)}) IS NULL OR DAY({TimeIn(column)}) > DAY(LAST_DAY({TimeIn(column)}))";
 
     /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
-    public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))
-        ? times
-        : [.. times.Select(time => IsMoment(time.Type) ? time with { Type = LocalTime, Formula = ByServerClock(Quote(time.Name)) } : time)];
+    public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times)
+    {
+        if (times.All(column => IsMoment(column.Type)))
+        {
+            return times;
+        }
+
+        return [.. times.Select(ConvertToLocalTime)];
+
+        Column ConvertToLocalTime(Column column)
+        {
+            if (!IsMoment(column.Type))
+            {
+                return column;
+            }
+
+            return column with { Type = LocalTime, Formula = ByServerClock(Quote(column.Name)) };
+        }
+    }
 
     /// <remarks>
     /// The time is truncated to whole seconds. Otherwise a row written later in the same second would have the timestamp of rows already read, and be
@@ -268,16 +297,13 @@ internal sealed class MySqlDialect : Dialect
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
-        var local = ByServerClock("UTC_TIMESTAMP");
-        var now = IsMoment(columnType) ? "UTC_TIMESTAMP"
-            : columnType == LocalTime ? local
-            : zone is null ? (isEarly ? $"CAST(LEAST({local}, UTC_TIMESTAMP) AS DATETIME)" : local)
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"(UTC_TIMESTAMP + INTERVAL {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes} MINUTE)");
-        return delay == TimeSpan.Zero
-            ? now
-            : string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
+        var now = GetClockSql(columnType, zone, isEarly);
+        if (delay == TimeSpan.Zero)
+        {
+            return now;
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
     }
 
     public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
@@ -300,12 +326,24 @@ internal sealed class MySqlDialect : Dialect
         _ => null,
     };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
-        $"{Insert(table, keys.Concat(others), values)} ON DUPLICATE KEY UPDATE "
-        + $"{string.Join(", ", (others.Count > 0 ? others : keys).Select(column => $"{column} = VALUES({column})"))}";
+    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    {
+        // The clause needs at least one assignment.
+        var updatedColumns = others.Count > 0 ? others : keys;
+        var assignments = string.Join(", ", updatedColumns.Select(column => $"{column} = VALUES({column})"));
+        return $"{Insert(table, keys.Concat(others), values)} ON DUPLICATE KEY UPDATE {assignments}";
+    }
 
-    public override string? WriteTime(WideTime time, TimeSpan? offset) =>
-        time.Year is >= 0 and <= 9999 ? time.ToString(offset is null ? "" : " HH:mm:ss.ffffff") : null;
+    public override string? WriteTime(WideTime time, TimeSpan? offset)
+    {
+        if (time.Year is < 0 or > 9999)
+        {
+            return null;
+        }
+
+        var timeFormat = offset is null ? "" : " HH:mm:ss.ffffff";
+        return time.ToString(timeFormat);
+    }
 
     public override bool IsTransient(Exception error) => MySqlErrors.IsTemporary(error) || base.IsTransient(error);
 
@@ -322,6 +360,28 @@ internal sealed class MySqlDialect : Dialect
     }
 
     public override bool IsMissingTable(DbException error) => error is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable };
+
+    private static string GetClockSql(string columnType, TimeZoneInfo? zone, bool isEarly)
+    {
+        if (IsMoment(columnType))
+        {
+            return "UTC_TIMESTAMP";
+        }
+
+        var local = ByServerClock("UTC_TIMESTAMP");
+        if (columnType == LocalTime)
+        {
+            return local;
+        }
+
+        if (zone is null)
+        {
+            return isEarly ? $"CAST(LEAST({local}, UTC_TIMESTAMP) AS DATETIME)" : local;
+        }
+
+        var offsetMinutes = (int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes;
+        return string.Create(CultureInfo.InvariantCulture, $"(UTC_TIMESTAMP + INTERVAL {offsetMinutes} MINUTE)");
+    }
 
     private static bool IsMoment(string columnType) => TypeName.Parse(columnType).Word == "timestamp";
 

@@ -7,6 +7,9 @@ namespace Milena.Connectors.Jdbc;
 
 internal sealed class PostgreSqlDialect : Dialect
 {
+    /// <summary>The longest connection timeout that Npgsql accepts.</summary>
+    private const int MaxTimeoutSeconds = 1024;
+
     /// <summary>PostgreSQL counts days and microseconds from this date.</summary>
     private static readonly WideTime Epoch = new DateTime(2000, 1, 1);
 
@@ -64,7 +67,8 @@ internal sealed class PostgreSqlDialect : Dialect
         };
         if (url.Hosts.Count == 1)
         {
-            (connection.Host, connection.Port) = (url.Hosts[0].Name, url.Hosts[0].Port);
+            connection.Host = url.Hosts[0].Name;
+            connection.Port = url.Hosts[0].Port;
         }
 
         foreach (var (name, value) in url.Properties)
@@ -84,9 +88,7 @@ internal sealed class PostgreSqlDialect : Dialect
                 case "ssl":
                     break;
                 case "sslmode":
-                    connection.SslMode = Enum.TryParse<SslMode>(value.Replace("-", ""), ignoreCase: true, out var mode)
-                        ? mode
-                        : throw new ConfigException($"'{value}' is no sslmode for the connection URL.");
+                    connection.SslMode = ParseSslMode(value);
                     break;
                 case "sslrootcert":
                     connection.RootCertificate = value;
@@ -110,9 +112,7 @@ internal sealed class PostgreSqlDialect : Dialect
                     connection.Options = value;
                     break;
                 case "connecttimeout" or "logintimeout":
-                    connection.Timeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-                        ? Math.Min(seconds, 1024)
-                        : throw new ConfigException($"'{value}' is no number for '{name}' in the connection URL.");
+                    connection.Timeout = ParseTimeoutSeconds(name, value);
                     break;
                 case "targetservertype":
                     connection.TargetSessionAttributes = value.ToLowerInvariant() switch
@@ -138,7 +138,8 @@ internal sealed class PostgreSqlDialect : Dialect
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
         var npgsql = (NpgsqlConnectionStringBuilder)connection;
-        (npgsql.Username, npgsql.Password) = (user ?? npgsql.Username, password ?? npgsql.Password);
+        npgsql.Username = user ?? npgsql.Username;
+        npgsql.Password = password ?? npgsql.Password;
         npgsql.Pooling = false;
         npgsql.CommandTimeout = 0;
         npgsql.TcpKeepAlive = true;
@@ -147,7 +148,9 @@ internal sealed class PostgreSqlDialect : Dialect
     public override string Describe(DbConnectionStringBuilder connection)
     {
         var npgsql = (NpgsqlConnectionStringBuilder)connection;
-        return $"{Name} at {(npgsql.Host?.Contains(':') == true ? npgsql.Host : $"{npgsql.Host}:{npgsql.Port}")}/{npgsql.Database}";
+        var includesPort = npgsql.Host?.Contains(':') == true;
+        var server = includesPort ? npgsql.Host : $"{npgsql.Host}:{npgsql.Port}";
+        return $"{Name} at {server}/{npgsql.Database}";
     }
 
     public override string? SetIsolation(string level) => $"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {level}";
@@ -180,14 +183,20 @@ internal sealed class PostgreSqlDialect : Dialect
     public override string ReadNumber(DbDataReader reader, int ordinal) => reader.GetString(ordinal);
 
     /// <remarks>Reads the raw count of days or microseconds, because the driver's types cover only the years 1 to 9999.</remarks>
-    public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetFieldType(ordinal) == typeof(DateOnly)
-        ? WideTime.OfDays(reader.GetFieldValue<int>(ordinal)) + TimeSpan.FromDays(Epoch.Days)
-        : reader.GetFieldValue<long>(ordinal) switch
+    public override WideTime? ReadTime(DbDataReader reader, int ordinal)
+    {
+        if (reader.GetFieldType(ordinal) == typeof(DateOnly))
+        {
+            return WideTime.OfDays(reader.GetFieldValue<int>(ordinal)) + TimeSpan.FromDays(Epoch.Days);
+        }
+
+        return reader.GetFieldValue<long>(ordinal) switch
         {
             long.MaxValue => WideTime.Infinity,
             long.MinValue => WideTime.MinusInfinity,
             var microseconds => new WideTime(Epoch.Ticks + ((Int128)microseconds * TimeSpan.TicksPerMicrosecond)),
         };
+    }
 
     /// <remarks>
     /// The time is truncated to whole seconds, because a column may store only seconds: a row written later in the same second would have the
@@ -196,18 +205,24 @@ internal sealed class PostgreSqlDialect : Dialect
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
-        var offset = zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero;
-        var now = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment
-            ? "CURRENT_TIMESTAMP"
-            : string.Create(CultureInfo.InvariantCulture, $"(CURRENT_TIMESTAMP AT TIME ZONE 'UTC' + INTERVAL '{(int)offset.TotalMinutes} minutes')");
-        now = zone is null && !isEarly && now != "CURRENT_TIMESTAMP" ? $"GREATEST(LOCALTIMESTAMP, {now})" : now;
+        var now = "CURRENT_TIMESTAMP";
+        if (!HasTimeZone(columnType))
+        {
+            var offset = zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero;
+            now = string.Create(CultureInfo.InvariantCulture, $"(CURRENT_TIMESTAMP AT TIME ZONE 'UTC' + INTERVAL '{(int)offset.TotalMinutes} minutes')");
+            if (zone is null && !isEarly)
+            {
+                now = $"GREATEST(LOCALTIMESTAMP, {now})";
+            }
+        }
+
         return string.Create(CultureInfo.InvariantCulture, $"date_trunc('second', {now} - INTERVAL '{(long)delay.TotalMilliseconds} milliseconds')");
     }
 
     public override void SetTime(DbParameter parameter, WideTime time, string columnType)
     {
         var npgsql = (NpgsqlParameter)parameter;
-        npgsql.NpgsqlDbType = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? NpgsqlDbType.TimestampTz : NpgsqlDbType.Timestamp;
+        npgsql.NpgsqlDbType = HasTimeZone(columnType) ? NpgsqlDbType.TimestampTz : NpgsqlDbType.Timestamp;
         npgsql.Value = long.CreateSaturating(new WideTime(time.Ticks - Epoch.Ticks).Count(TimeSpan.TicksPerMicrosecond));
     }
 
@@ -230,7 +245,8 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
-        var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {string.Join(", ", others.Select(column => $"{column} = EXCLUDED.{column}"))}";
+        var assignments = string.Join(", ", others.Select(column => $"{column} = EXCLUDED.{column}"));
+        var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {assignments}";
         return $"{Insert(table, keys.Concat(others), values)} ON CONFLICT ({string.Join(", ", keys)}) DO {action}";
     }
 
@@ -243,11 +259,15 @@ internal sealed class PostgreSqlDialect : Dialect
             return time.ToString();
         }
 
-        var rest = offset is { } known
-            ? string.Create(CultureInfo.InvariantCulture, $" {time.Folded:HH:mm:ss.ffffff}{(known < TimeSpan.Zero ? '-' : '+')}{known:hh\\:mm}")
-            : "";
+        var timeOfDay = "";
+        if (offset is { } utcOffset)
+        {
+            var sign = utcOffset < TimeSpan.Zero ? '-' : '+';
+            timeOfDay = string.Create(CultureInfo.InvariantCulture, $" {time.Folded:HH:mm:ss.ffffff}{sign}{utcOffset:hh\\:mm}");
+        }
+
         var (year, era) = time.Year < 1 ? (1 - time.Year, " BC") : (time.Year, "");
-        return string.Create(CultureInfo.InvariantCulture, $"{year:0000}-{time.Folded:MM-dd}{rest}{era}");
+        return string.Create(CultureInfo.InvariantCulture, $"{year:0000}-{time.Folded:MM-dd}{timeOfDay}{era}");
     }
 
     /// <summary>
@@ -285,8 +305,32 @@ internal sealed class PostgreSqlDialect : Dialect
         // Of the server's limits, only the size of an index entry depends on the row.
         PostgresErrorCodes.ProgramLimitExceeded => failure.Routine is "_bt_check_third_page" or "index_form_tuple" or "index_form_tuple_context",
         PostgresErrorCodes.DatatypeMismatch or PostgresErrorCodes.DuplicateColumn or PostgresErrorCodes.WithCheckOptionViolation => true,
+
+        // Class 22 is a data exception, and class 23 a constraint violation.
         var state => state is ['2', '2' or '3', ..],
     };
 
     public override bool IsMissingTable(DbException error) => error is PostgresException { SqlState: PostgresErrorCodes.UndefinedTable };
+
+    private static SslMode ParseSslMode(string value)
+    {
+        if (!Enum.TryParse<SslMode>(value.Replace("-", ""), ignoreCase: true, out var mode))
+        {
+            throw new ConfigException($"'{value}' is no sslmode for the connection URL.");
+        }
+
+        return mode;
+    }
+
+    private static int ParseTimeoutSeconds(string name, string value)
+    {
+        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
+        {
+            throw new ConfigException($"'{value}' is no number for '{name}' in the connection URL.");
+        }
+
+        return Math.Min(seconds, MaxTimeoutSeconds);
+    }
+
+    private bool HasTimeZone(string columnType) => Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment;
 }
